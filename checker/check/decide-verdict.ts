@@ -7,7 +7,7 @@ import { pick } from "es-toolkit";
 
 import { isResourceLimit, type StopReason } from "#checker/core/explore/limits.ts";
 import type { Conclusion } from "#checker/core/findings/conclusion.ts";
-import { coversScope, type Undecided } from "#checker/core/findings/finding.ts";
+import { coversScope, isViolated, type Undecided } from "#checker/core/findings/finding.ts";
 import type { MethodOutcome, MethodRun } from "#checker/core/findings/method.ts";
 import {
   allowsPass,
@@ -18,7 +18,7 @@ import {
 } from "#checker/core/findings/reasons.ts";
 import type { MethodKind } from "#checker/core/findings/search-statistics.ts";
 import { toPlainLine } from "#traces/util/format.ts";
-import type { Policy } from "./policy.ts";
+import { hasSkippedPremise, type Policy } from "./policy.ts";
 import { formatLocations, type Decision, type Statement } from "./result.ts";
 import type { Task } from "./task.ts";
 
@@ -44,6 +44,19 @@ export function isReported(task: Task, { finding, suspicion }: Conclusion): bool
   if (task.skipped.includes(finding.property.name)) return false;
   return suspicion === undefined || !task.tolerates?.includes(suspicion.kind);
 }
+
+/**
+ * Tests whether a worst case is unbounded, or seems to be, in a task that skips EventuallyStableLeader. That is
+ * the livelock which the user has left out.
+ */
+export const failsBySkippedPremise = (task: Task, { finding, suspicion }: Conclusion): boolean =>
+  hasSkippedPremise(task, finding.property) && (isViolated(finding) || suspicion !== undefined);
+
+export const afterSkippedLivelock: Decision = {
+  verdict: "not checked",
+  reason: "the cluster may livelock, and --skip leaves that out",
+  cause: "skipped",
+};
 
 /** One run of a method on a change (see coverage.ts). */
 export interface MeasuredRun {

@@ -2,7 +2,7 @@
 
 import { isViolated, type Finding } from "#checker/core/findings/finding.ts";
 import type { Reason } from "#checker/core/findings/reasons.ts";
-import { isRefutedBy } from "#checker/core/properties/implications.ts";
+import { findPremise, isRefutedBy } from "#checker/core/properties/implications.ts";
 import type { Property } from "#checker/core/properties/properties.ts";
 import { isAboutSafety, isError, isViolation, type Result } from "./result.ts";
 
@@ -18,7 +18,7 @@ export interface Policy {
   readonly endsAt: "anyViolation" | "unsafety";
   /** Doubts that would otherwise prevent a PASS. */
   readonly tolerates?: readonly Reason["kind"][];
-  /** It searches only some of the executions that were asked about, so only a violation or a doubt is reported. */
+  /** It searches only some of the executions that were asked about, so only a violation or a doubt counts. */
   readonly onlyRefutes?: true;
   /** Makes it a *fallback*, which is left out if the proof with this id succeeds. That must precede it. */
   readonly unlessProved?: string;
@@ -55,11 +55,21 @@ export function isEndedByFinding(
   const { name, kind } = finding.property;
   if (!isViolated(finding) || task.skipped.includes(name) || !endsAtViolationOf(name, task))
     return false;
+  if (hasSkippedPremise(task, finding.property)) return false;
   // The core also asks whether a leader lasts. That matters only if it refutes what the task asks.
   return (
     kind !== "progress" ||
     asked.some((each) => each === finding.property || isRefutedBy(each, finding))
   );
+}
+
+/** Tests whether a task has a property although `--skip` names its premise. obstacles.ts says when it does. */
+export function hasSkippedPremise(
+  { skipped }: { readonly skipped: readonly string[] },
+  property: Property,
+): boolean {
+  const premise = findPremise(property);
+  return premise !== undefined && skipped.includes(premise.name);
 }
 
 const endsAtViolationOf = (property: string, { endsAt }: Policy): boolean =>

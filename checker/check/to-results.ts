@@ -1,6 +1,6 @@
 /** Turns the conclusions of the core into the results of a task. decide-verdict.ts decides, and this file adds the evidence. */
 
-import { sumBy } from "es-toolkit";
+import { compact, sumBy, uniq } from "es-toolkit";
 
 import type { CheckedModel } from "#checker/core/check-model.ts";
 import { noteAskedSettings } from "#checker/core/exhaustive/traces/asked-settings.ts";
@@ -19,7 +19,12 @@ import { pickDefined } from "#traces/util/pick-defined.ts";
 import { listBounds, withSizes, type Bounds } from "./bounds.ts";
 import type { Coverage, Evidence, Provenance, Result } from "./result.ts";
 import { markCutShort, type Task } from "./task.ts";
-import { decideVerdict, isReported } from "./decide-verdict.ts";
+import {
+  afterSkippedLivelock,
+  decideVerdict,
+  failsBySkippedPremise,
+  isReported,
+} from "./decide-verdict.ts";
 
 /** Returns a result for each conclusion that the task reports. */
 export function toResults(
@@ -35,12 +40,18 @@ export function toResults(
 
   return conclusions
     .filter((conclusion) => isReported(task, conclusion))
-    .map((conclusion) => {
+    .map((conclusion): Result => {
+      const subject = { search: task.search, property: conclusion.finding.property.name };
+      const evidence = collectEvidence(conclusion, task.setup, runs);
+      if (failsBySkippedPremise(task, conclusion)) {
+        const effort = pickDefined(evidence, ["method", "basis", "states"]);
+        return { ...subject, ...afterSkippedLivelock, ...effort, bounds };
+      }
+
       const result = {
-        search: task.search,
-        property: conclusion.finding.property.name,
+        ...subject,
         ...decideVerdict(task, conclusion),
-        ...collectEvidence(conclusion, task.setup, runs),
+        ...evidence,
         bounds: narrowBounds(bounds, conclusion.finding),
         ...(picture && conclusion.finding.property === eventuallyStableLeader && { picture }),
         ...(coverage && { coverage }),
@@ -65,12 +76,10 @@ function collectEvidence(
   if (run === undefined) return {};
   const finding = noteAskedSettings(conclusion.finding, setup);
 
-  // After the search of a scenario, the same run may follow a client's write in further searches.
-  const searches = submitsWrite(finding.property) ? run.searches : run.searches.slice(0, 1);
   const evidence: Writable<Partial<Provenance> & Evidence> = {
     method: run.method,
     basis: run.kind,
-    states: sumBy(searches, ({ states }) => states),
+    states: sumBy(listSearchesBehind(finding, run, runs), ({ states }) => states),
     notes: [
       ...(finding.notes ?? []),
       ...listRemarks(finding, run, setup),
@@ -81,11 +90,23 @@ function collectEvidence(
   };
   if ("start" in finding) evidence.start = finding.start;
   if (needsNoUpgrade(conclusion)) evidence.needsNoUpgrade = true;
+  if (run.stopReason === "states") evidence.hasReachedSize = true;
   if ("estimate" in finding) evidence.recovery = finding.estimate;
 
   const assumption = findTestedAssumptions(run, setup.variant);
   if (finding.verdict === "holds" && assumption !== undefined) evidence.assumes = assumption;
   return evidence;
+}
+
+/** Lists the searches on which a finding rests. */
+function listSearchesBehind({ property }: Finding, run: MethodRun, runs: readonly MethodRun[]) {
+  // After the search of a scenario, the same run may follow a client's write in further searches.
+  if (submitsWrite(property)) return run.searches;
+
+  // A limit such as StepDowns:0 is an invariant, so its premise, a stable leader, has a search of its own.
+  const ofPremise =
+    property.kind === "counter" ? runs.findLast(({ method }) => method === "exact-progress") : run;
+  return compact(uniq([run, ofPremise]).map((each) => each?.searches[0]));
 }
 
 /** Tests whether the execution behind a violation or a suspicion is that of a rollout, and has no upgrade. */

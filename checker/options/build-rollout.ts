@@ -36,8 +36,11 @@ export function buildRollout(from: RaftVariant, to: RaftVariant): RaftVariant {
 const mixedTimersAdvice =
   "A rollout cannot change timers. To check a mixture of them, leave out --from and give some members their own, as in --election-timeout 5s --set mn-1.election-timeout=1s";
 
-/** The model reads these rules of the server outside a member's step, where it does not know its version. */
-export const sharedRules: Partial<Record<string, string>> = {
+/**
+ * The model reads these rules of the server outside a member's step, where it does not know its version. So all
+ * members follow the new variant in them, and a note of rollout-lines.ts says so.
+ */
+const sharedRules: Partial<Record<string, string>> = {
   restartTicks: "advance their timers after a restart",
   repeatedRead: "retry reads",
 };

@@ -9,14 +9,15 @@ import type { ClusterAction } from "#model/cluster/actions.ts";
 import { overrideSearchConfig } from "#model/cluster/config.ts";
 import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
 import { createSharedEffect } from "#model/cluster/member-transition.ts";
+import type { Member } from "#model/cluster/member.ts";
 import { startPath, type Path } from "#model/cluster/path.ts";
 import { createCluster } from "#model/reductions/compose.ts";
 import { planFor, selectTasks } from "#test/support/plan.ts";
 
-/** Begins in a healthy cluster that member 1 leads. Neither variant has PreVote. */
+/** Begins in a healthy cluster that member 1 leads. Neither variant has PreVote. A short timeout saves steps. */
 function createModel(search: string) {
   const rollout = buildRollout(resolveVariant("etcd-3.4"), resolveVariant("etcd-3.5+no-prevote"));
-  const { setup } = selectTasks(planFor(rollout), search).tasks[0]!;
+  const { setup } = selectTasks(planFor(rollout, { electionTick: 3 }), search).tasks[0]!;
   const searchConfig = overrideSearchConfig(setup.searchConfig, { countedStepDowns: 1 });
   return createCluster({ ...setup, searchConfig });
 }
@@ -55,6 +56,28 @@ test("the next restart waits for a heartbeat after the timer's fast-forward", ()
   expect(listActors(path, "crash")).toEqual([]);
   take(path, 1, "tick");
   expect(listActors(path, "crash")).toEqual([1, 3]);
+});
+
+test("on the way to a mixture, only the first restart may be the leader's", () => {
+  const path = begin("any-mixture");
+  take(path, 2, "crash", "restart", "peersConnect", "advance", "tick");
+  take(path, 3, "tick");
+  take(path, 1, "tick");
+  expect(listActors(path, "crash")).toEqual([3]);
+});
+
+test("the operator asks only the leader for a transfer, and does not cancel its own handover", () => {
+  const cluster = createModel("any-mixture");
+  const [leader, follower] = cluster.initial[0].localStates as [Member, Member];
+  const listTargets = (member: Member) =>
+    cluster
+      .transitions(member.node.id - 1, member)
+      .transitions.flatMap(({ action }) => (action.kind === "transfer" ? action.to : []));
+
+  expect(listTargets(follower)).toEqual([]);
+  expect(listTargets(leader)).toEqual([2, 3]);
+  const leadTransferee = follower.node.id;
+  expect(listTargets({ ...leader, node: { ...leader.node, leadTransferee } })).toEqual([2]);
 });
 
 test("a transfer is the operator's last act", () => {

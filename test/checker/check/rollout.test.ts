@@ -6,10 +6,14 @@ import { join } from "node:path";
 import { countBy, omit, uniq } from "es-toolkit";
 import { expect, test } from "vitest";
 
+import { stepDown } from "#checker/api.ts";
+import { listBounds } from "#checker/check/bounds.ts";
 import type { CheckOptions } from "#checker/check/check-options.ts";
+import { afterSkippedLivelock } from "#checker/check/decide-verdict.ts";
 import { builtInQueue, nameQueue } from "#checker/check/executors/queue-connection.ts";
 import { readAllResults } from "#checker/check/executors/queue-results.ts";
 import { stateAnswer } from "#checker/check/report/answer.ts";
+import { listRolloutNotes } from "#checker/check/report/rollout-lines.ts";
 import { summarizeRow } from "#checker/check/report/json.ts";
 import { countStates } from "#checker/check/report/remarks.ts";
 import type { Result } from "#checker/check/result.ts";
@@ -17,6 +21,7 @@ import { runCheck } from "#checker/check/run-plan.ts";
 import type { Task } from "#checker/check/task.ts";
 import { formatCheckScreen } from "#checker/cli/output/check-screen.ts";
 import { chooseHint } from "#checker/cli/output/hints.ts";
+import { toVariant, type ModelConfig } from "#checker/library/arguments.ts";
 import { check } from "#checker/library/check-variant.ts";
 import { planForVariant } from "#checker/library/replay/other-variant.ts";
 import { exportTrace, parseTrace, replay } from "#checker/library/traces.ts";
@@ -30,6 +35,7 @@ import { buildResult } from "#test/support/results.ts";
 import { extendedTest, slowTest } from "#test/support/suite.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { formatCounterexample } from "#traces/render/counterexample.ts";
+import { formatTraceTitle } from "#traces/render/from-trace.ts";
 
 const locate = (name: string) => (name.startsWith("etcd-") ? name : findCase(name));
 const loadRollout = (to: string, from: string) =>
@@ -66,14 +72,27 @@ test.for<[string, string, CheckOptions, RegExp]>([
   expect(() => plan(to, from, options)).toThrow(error);
 });
 
+const quickSearches = { "any-mixture": 1, "leader-last": 1, "first-write": 1 };
+const furtherSearches = { "any-write": 1, "default-timeout": 1, "any-order": 1 };
+
 test.for<[string, CheckOptions, Record<string, number>]>([
-  ["etcd-3.6", {}, { "any-mixture": 1, "leader-last": 1, "any-order": 1 }],
-  ["moved-vote", {}, { "any-mixture": 3, "leader-last": 3, "any-order": 1 }],
-  ["moved-vote", { quick: true }, { "any-mixture": 1, "leader-last": 1 }],
+  ["etcd-3.6", {}, { ...quickSearches, ...furtherSearches }],
+  ["moved-vote", {}, { ...quickSearches, ...furtherSearches, "any-mixture": 3, "leader-last": 3 }],
+  ["moved-vote", { quick: true }, quickSearches],
 ])("for %s with %j, the careful operator begins under %j leaders", ([to, options, expected]) => {
   const { tasks } = selectTasks(plan(to, "etcd-3.5", options), "oneUpgrade");
   const ids = uniq(tasks.map(({ search }) => search.id));
   expect(countBy(ids, (id) => id.split("/")[0]!)).toEqual(expected);
+});
+
+test.for<[CheckOptions, number[]]>([
+  [{}, [5, 10]],
+  [{ quick: true }, [5]],
+  [{ electionTick: 7 }, [7]],
+])("with %j, mixtures are searched with election timeouts of %j ticks", ([options, expected]) => {
+  const whole = plan("etcd-3.6", "etcd-3.5", options);
+  const { tasks } = selectTasks(whole, "oneUpgrade", "everydayFault", "randomStarts");
+  expect(uniq(tasks.map(({ setup }) => setup.scenario.electionTick))).toEqual(expected);
 });
 
 test.for([
@@ -113,12 +132,12 @@ async function showScreen(
   to = "etcd-3.4+prevote",
 ) {
   function answer(task: Task, property: string): Result {
-    const { search, scope } = task;
+    const { search, scope, setup } = task;
     const value = search.id.startsWith("any-order") ? 6 : 1;
     return buildResult(property, scope.kind === "scenario" ? "holds" : "none found", {
       search,
       states: 1000,
-      bounds: { members: [3] },
+      bounds: listBounds(scope, setup),
       ...(property === "ElectionRounds" && { worstCase: { bound: "exact", value } }),
       ...change(task, property),
     });
@@ -133,18 +152,20 @@ test("the screen of a PASS answers the operator's questions", async () => {
   expect(await showScreen({})).toMatchInlineSnapshot(`
     "PASS  No violation found on the way from etcd-3.4 to etcd-3.4+prevote.
 
-      Data        No committed write was lost in 4,000 random steps with faults and 3 members, which avoid etcd's known bugs. Formats of data are not checked.
-      Restarts    With the leader last, the whole rollout costs at most 1 election. That covers every interleaving with 3 members, instant messages and no client writes, if each restart waits until all members have the leader's log and have just heard from it. In any order with such waits, the whole rollout costs at most 6 elections.
-      Halfway     While nothing fails, no healthy mixture has a step-down, in every interleaving with 3 members, instant messages and no client writes. Livelocks after a fault are not checked, because etcd-3.4 does not have PreVote. Recovery was possible in every state tried, but its time is not checked.
+      Data        No committed write was lost in 4,000 random steps with faults and 3 to 5 members, which avoid etcd's known bugs. Formats of data are not checked.
+      Restarts    With the leader last, the whole rollout costs at most 1 election. Before each restart, wait until all members have the leader's log and have just heard from it. This covers every interleaving with 3 members, an election timeout of 5 ticks, instant messages and no client writes. In any order, with the same waits and bounds, the whole rollout costs at most 6 elections.
+      Halfway     Each mixture that the search reaches keeps its leader unless something fails. To reach them, it restarts any one member and then perhaps a follower, and may transfer the leadership once. A crash or an early timeout can lead to other mixtures. This covers every interleaving with 3 members, an election timeout of 5 ticks, instant messages and no client writes. The mixtures also keep their leader with etcd's default timeout of 10 ticks. A short search found no write that a healthy mixture fails to commit. Livelocks after a fault are not checked, because etcd-3.4 does not have PreVote. Recovery was possible in every state tried, but its time is not checked.
       Afterwards  The plain check of etcd-3.4+prevote finds no violation.
 
-    Checked  37,000 states and steps in 1 ms. --verbose lists all bounds."
+    Checked  40,000 states and steps in 1 ms. --verbose lists all bounds."
   `);
 });
 
 test("a quick check claims nothing about other orders, and says where a module's plain check begins", async () => {
   const screen = await showScreen({ quick: true }, undefined, "gated-prevote");
-  expect(screen).toMatch(/Restarts .* Other orders are not checked\. Only one initial leader/);
+  expect(screen).toMatch(/Restarts .* Only one initial leader was tried\. Other orders are not/);
+  expect(screen).toMatch(/Halfway .* Only one initial leader .* with one new member fails to/);
+  expect(screen).not.toContain("10 ticks");
   expect(screen).toMatch(/Afterwards .* It begins from init/);
 });
 
@@ -158,13 +179,40 @@ test("a search of any order that does not finish gives only a lower bound", asyn
   const partial = { verdict: "none found", worstCase: { bound: "atLeast", value: 4 } } as const;
   const screen = await showScreen({}, ({ search }) => search.id.startsWith("any-order") && partial);
   expect(screen).toMatch(
-    /^PASS[^]* In any order with such waits, it can cost at least 4 elections/,
+    /^PASS[^]* other orders did not finish\. It found no violation, and a cost of at least 4 elections/,
   );
+});
+
+test.for([
+  ["default-timeout", /The search with etcd's default timeout of 10 ticks did not finish/],
+  ["any-write", /no write that a healthy mixture fails to commit, but did not finish/],
+] as const)("the screen says if the search %s did not finish", async ([id, sentence]) => {
+  const partial = { verdict: "none found", hasReachedSize: true } as const;
+  const screen = await showScreen({}, ({ search }) => search.id.startsWith(id) && partial);
+  expect(screen).toMatch(/^PASS/);
+  expect(screen).toMatch(sentence);
+});
+
+test("the screen names the user's timeout, and as many restarts as the search has", async () => {
+  const screen = await showScreen({ electionTick: 7, members: 5 });
+  expect(screen).toMatch(/Restarts .* 5 members, an election timeout of 7 ticks/);
+  expect(screen).toMatch(/Halfway .* up to 3 followers.* an election timeout of 7 ticks/);
+});
+
+test("the last line counts every search", async () => {
+  let searches = 0;
+  const screen = await showScreen({}, ({ properties }, property) => {
+    if (property !== properties[0]) return { states: 0 };
+    searches += 1;
+    // Two tasks of one search differ in their methods.
+    return { states: 1, method: property === stable ? "exact-progress" : "exact-invariants" };
+  });
+  expect(screen).toContain(`Checked  ${searches} states`);
 });
 
 test("a named property is reported under the search that examined it, with what that leaves out", async () => {
   expect(await showScreen({ properties: ["NoTransferTimeoutOrStaleTarget"] })).toMatch(
-    /Halfway +While nothing fails, no healthy mixture violates NoTransfer/,
+    /Halfway +Each mixture that the search reaches satisfies NoTransfer/,
   );
   expect(await showScreen({ properties: ["safety"] })).toMatch(
     /Restarts .* Whether the rollout can reach its end is not checked/,
@@ -182,18 +230,36 @@ test("a chain that is undecided has no cost", async () => {
 });
 
 test.for([
-  [stable, ["Restarts", "Halfway", "Afterwards"], /at most|has a step-down/],
+  [stable, ["Halfway", "Afterwards"], /keeps? (its|their) leader|no write/],
+  ["ElectionRounds", ["Restarts", "Afterwards"], /at most/],
   ["CommittedEntriesSurvive", ["Data", "Restarts", "Afterwards"], /No committed write/],
   ["EventuallyRecovers", ["Halfway", "Afterwards"], /Recovery was possible/],
   ["LinearizableReads", ["Data", "Afterwards"], /Undecided/],
-  [healthy, ["Halfway", "Afterwards"], /has a step-down/],
+  [healthy, ["Halfway", "Afterwards"], /keeps? (its|their) leader/],
 ] as const)("with --skip %s, the lines %j say so", async ([property, titles, claim]) => {
   const screen = await showScreen({ skip: [property] });
-  const lines = screen
-    .split("\n")
-    .filter((line) => /not checked, because --skip|With --skip, it is not checked/.test(line));
+  const countGaps = (line: string) =>
+    line.match(/(?<!its time is )not checked\.|It leaves out/g)?.length ?? 0;
+  const listLines = (text: string) => text.split("\n").filter((line) => line.startsWith("  "));
+  const usual = listLines(await showScreen({}));
+  const lines = listLines(screen).filter((line, i) => countGaps(line) > countGaps(usual[i]!));
   expect(lines.map((line) => line.trim().split(" ")[0])).toEqual(titles);
   expect(screen).not.toMatch(claim);
+  expect(screen.match(/skip/gi)).toHaveLength(1);
+  expect(screen).toMatch(`--skip leaves out ${property}`);
+});
+
+test("a livelock that is skipped under one initial leader voids the cost under the others", async () => {
+  const livelock = { ...afterSkippedLivelock, method: "exact-progress" } as const;
+  const screen = await showScreen(
+    { skip: [stable] },
+    ({ search }, property) =>
+      search.id === "leader-last/mn-1" &&
+      ["ElectionRounds", "StepDowns"].includes(property) &&
+      livelock,
+    "gated-prevote",
+  );
+  expect(screen).toMatch(/With the leader last, no violation .* The restarts may livelock/);
 });
 
 test("a suspicion without an upgrade is blamed on the old variant, and a skip is offered", async () => {
@@ -209,6 +275,15 @@ test("a suspicion without an upgrade is blamed on the old variant, and a skip is
   );
   expect(screen).toMatch(/^UNKNOWN +Before any upgrade, etcd-3.4 alone may violate/);
   expect(screen).toMatch(/--skip EventuallyRecovers\. That also hides .* etcd-3.4\+prevote/);
+});
+
+test.for([
+  ["etcd-3.4", "etcd-3.3", /^etcd-3.3.27 never retries a read, but this check lets it retry with/],
+  ["etcd-3.3", "etcd-3.4", /^etcd-3.4 retries a read .*, but this check lets it retry none/],
+  ["etcd-3.6+no-tick-advance", "etcd-3.4", /advance their timers differently after a restart/],
+] as const)("a note says which rule of %s is lent to %s", ([to, from, note]) => {
+  const { question } = plan(to, from, { quick: true });
+  expect(listRolloutNotes({ question, results: [], besideBase: [] }).join()).toMatch(note);
 });
 
 // Real searches
@@ -229,6 +304,9 @@ slowTest("a vote that an upgrade loses is found, shown, replayed and exported", 
   expect(trace.steps.at(-1)!.action).toMatchObject({ kind: "restart", upgrades: true });
   expect(formatCounterexample(trace).join("\n")).toMatch(
     /start .* old\b[^]*restarts with the new version/,
+  );
+  expect(formatTraceTitle(trace)).toBe(
+    "Counterexample: the rollout from etcd-3.6 to moved-vote violates VoteOncePerTerm",
   );
   expect(replay(trace).ok).toBe(true);
   expect(await exportTrace(trace, "log")).toContain("became follower");
@@ -289,6 +367,8 @@ extendedTest.for([
   ["tikv-7747-fix", "etcd-3.6"],
   ["negotiated", "etcd-3.6"],
   ["prevote-inside", "etcd-3.4"],
+  ["prefers-second", "etcd-3.6"],
+  ["half-beats", "etcd-3.6"],
 ] as const)("the correct %s passes the careful operator's searches from %s", async ([to, from]) => {
   const searches = selectTasks(plan(to, from, { quick: true }), "oneUpgrade");
   expect((await runPlan({ ...searches, assessesCoverage: false })).verdict).toBe("pass");
@@ -314,6 +394,84 @@ slowTest("a livelock that needs one of two survivors to be new is found", async 
   expect(replay(culprit!.trace!).ok).toBe(true);
 });
 
+extendedTest.for([
+  ["sleepy", "any-mixture", "violated"],
+  ["sleepy-from-ten", "any-mixture", "holds"],
+  ["sleepy-from-ten", "default-timeout", "violated"],
+] as const)(
+  "for the rare heartbeats of %s, the search %s ends with %s",
+  async ([to, id, verdict]) => {
+    const search = selectTasks(plan(to, "etcd-3.6+no-tick-advance"), `${id}/mn-0`);
+    expect((await runPlan(search)).byProperty[healthy]!.verdict).toBe(verdict);
+  },
+);
+
+// A member of slow-clock would lose its old followers, but it refuses transfers and never times out first.
+extendedTest(
+  "the claim about healthy mixtures leaves out one that only a crash reaches",
+  async () => {
+    const search = selectTasks(
+      plan("slow-clock", "refuses-transfers", { quick: true }),
+      "any-mixture",
+    );
+    const row = await runPlan({ ...search, assessesCoverage: false });
+    const screen = formatCheckScreen([row], { elapsedMs: 0 }).replaceAll(/\s+/g, " ");
+    expect(screen).toMatch(/^PASS .* Each mixture that the search reaches keeps its leader/);
+    expect(screen).toContain("A crash or an early timeout can lead to other mixtures.");
+  },
+);
+
+extendedTest("a forwarded write that a mixture loses is found without PreVote", async () => {
+  const search = selectTasks(plan("signed-writes", "etcd-3.4", { quick: true }), "first-write");
+  const { culprit } = await runPlan(search);
+  expect(culprit).toMatchObject({ verdict: "violated", property: "EventuallyCommitted" });
+  expect(culprit!.reason).toContain("a forwarded write is never appended");
+  expect(replay(culprit!.trace!).ok).toBe(true);
+});
+
+extendedTest(
+  "a follower may refuse a write, and the short search never says that it holds",
+  async () => {
+    const search = selectTasks(plan("no-forwarding", "etcd-3.4", { quick: true }), "first-write");
+    const { results } = await runPlan({ ...search, assessesCoverage: false });
+    expect(results).toMatchObject([{ verdict: "none found" }]);
+  },
+);
+
+/** Runs the chain with the leader last. The short timeout keeps it small. */
+async function runChain(to: ModelConfig["variant"], from: string, skip?: string[]) {
+  const rollout = buildRollout(resolveVariant(from), toVariant(to));
+  const whole = planFor(rollout, { quick: true, electionTick: 3, ...(skip && { skip }) });
+  return await runPlan({ ...selectTasks(whole, "leader-last"), assessesCoverage: false });
+}
+
+extendedTest("to skip livelocks does not change the cost of a chain that has none", async () => {
+  const plain = await runChain("etcd-3.4", "etcd-3.3");
+  const skipping = await runChain("etcd-3.4", "etcd-3.3", [stable]);
+  const { worstCase } = plain.byProperty["ElectionRounds"]!;
+  expect(worstCase).toMatchObject({ bound: "exact" });
+  expect(skipping.byProperty["ElectionRounds"]).toMatchObject({ verdict: "holds", worstCase });
+});
+
+extendedTest("a chain whose livelock is skipped has no cost, and the rest is checked", async () => {
+  const resigns: ModelConfig["variant"] = {
+    extends: "etcd-3.6",
+    step(node, input, rules, base) {
+      const result = base(node, input, rules);
+      const isDue = input.kind === "tick" && node.role === "leader" && node.electionElapsed === 1;
+      return isDue ? stepDown(result, input, rules) : result;
+    },
+  };
+  expect((await runChain(resigns, "etcd-3.6")).culprit).toMatchObject({ property: stable });
+
+  const row = await runChain(resigns, "etcd-3.6", [stable]);
+  expect(row.verdict).toBe("pass");
+  expect(row.byProperty["EventuallyCaughtUp"]!.verdict).toBe("holds");
+  const screen = formatCheckScreen([row], { elapsedMs: 0 }).replaceAll(/\s+/g, " ");
+  expect(screen).toContain("The restarts may livelock");
+  expect(screen).not.toContain("at most");
+});
+
 extendedTest("a chain whose next restart never comes is unknown", async () => {
   const chain = selectTasks(plan("counts-from-one", "etcd-3.6", { quick: true }), "leader-last");
   expect((await runPlan(chain)).culprit).toMatchObject({
@@ -326,7 +484,7 @@ extendedTest("the quick check of PreVote's rollout passes, with one election at 
   const row = await runPlan(plan("etcd-3.4+prevote", "etcd-3.4", { quick: true }));
   expect(row.verdict).toBe("pass");
   expect(row.byProperty["ElectionRounds"]!.worstCase).toEqual({ bound: "exact", value: 1 });
-  expect(countStates([...row.results, ...row.besideBase])).toBeLessThan(509_000);
+  expect(countStates([...row.results, ...row.besideBase])).toBeLessThan(1_700_000);
 });
 
 extendedTest("a user's invariant can hold in a rollout", async () => {

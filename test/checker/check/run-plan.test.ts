@@ -259,7 +259,10 @@ test("tasks begin in the order of the plan, even if fallbacks wait for their pro
 test("a task that only refutes is reported only for a violation or a doubt", async () => {
   const outcomes = ["holds", "vacuous", "none found", "unknown", "violated"] as const;
   const tasks = outcomes.map((each): Task => ({ ...define(each), onlyRefutes: true }));
-  expect(format((await runCheck(toPlan(tasks), answer)).results)).toBe("unknown, violated");
+  const { results, besideBase } = await runCheck(toPlan(tasks), answer);
+  expect(format(results)).toBe("unknown, violated");
+  // The screen still counts their states.
+  expect(format(besideBase)).toBe("holds, vacuous, none found");
 });
 
 test("the first task of each row begins before the second of any", async () => {

@@ -52,21 +52,27 @@ import { listWriteOrigins } from "./write-origins.ts";
 
 /**
  * @param provisional - What the base graph shows about the entries that it already contains.
+ * @param onlyWhenSettled - Whether to leave out the early states. The finding is then never "holds".
  * @returns That finding, combined with what happens to the write. It is followed by a finding for each
  *   invariant that is violated on the way.
  */
 export async function searchClientWrite(
   request: WriteRequest,
   provisional: Finding,
+  onlyWhenSettled = false,
 ): Promise<MethodOutcome> {
   const { base } = request;
   const { settled, stable, early } = listWriteOrigins(base);
   if (settled.length === 0) return { findings: [concludeWithoutWrite(provisional)], searches: [] };
-  const known = { ...provisional, includesPremise: keepsLeaderWithoutMajority(base, settled) };
+  const known = {
+    ...addReasons(provisional, onlyWhenSettled ? [{ kind: "onlySettledWrites" }] : []),
+    includesPremise: keepsLeaderWithoutMajority(base, settled),
+  };
 
   // The first search follows the write for as long as its leader lasts. A partial graph cannot show that
   // the property holds, so its many early states are left out.
-  const origins = { settled, early: base.explored.frontier === 0 ? early : [] };
+  const triesEarly = base.explored.frontier === 0 && !onlyWhenSettled;
+  const origins = { settled, early: triesEarly ? early : [] };
   const first = await exploreWrites(request, origins, "whileLeaderLasts");
   const { committed, unsafe } = await concludeWrites(first, known);
 
