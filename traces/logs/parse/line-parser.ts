@@ -72,7 +72,7 @@ export class LineParser {
   }
 
   finish() {
-    const { records, dropped } = this.#records;
+    const { records, dropped } = this.#records.finish();
     return {
       records,
       showsEtcd: this.#showsEtcd,

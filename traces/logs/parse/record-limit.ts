@@ -35,32 +35,36 @@ export class RecordLimit {
 
 /** The records of one file, in its order. */
 export class RecordBuffer {
-  records: LogRecord[] = [];
-  dropped = 0;
   readonly #limit: RecordLimit;
+  #records: LogRecord[] = [];
+  #dropped = 0;
 
   constructor(limit: RecordLimit) {
     this.#limit = limit;
   }
 
   get size(): number {
-    return this.records.length;
+    return this.#records.length;
   }
 
   add(record: LogRecord): void {
     this.#limit.reserve();
-    this.records.push(record);
+    this.#records.push(record);
   }
 
   /** Drops about a quarter of the records or more, and returns their number. */
   shrink(): number {
     const oldSize = this.size;
-    this.records = dropRepetitions(this.records);
+    this.#records = dropRepetitions(this.#records);
     if (this.size > 0.75 * oldSize)
-      this.records = dropOlderHalf(this.records, Math.min(maxStartupRecords, oldSize / 4));
+      this.#records = dropOlderHalf(this.#records, Math.min(maxStartupRecords, oldSize / 4));
 
-    this.dropped += oldSize - this.size;
+    this.#dropped += oldSize - this.size;
     return oldSize - this.size;
+  }
+
+  finish(): { readonly records: readonly LogRecord[]; readonly dropped: number } {
+    return { records: this.#records, dropped: this.#dropped };
   }
 }
 
