@@ -97,6 +97,8 @@ export const incidentReportSchema = createDocumentSchema(
     unexplained: Type.Array(statement),
     /** The signs that lines are missing. */
     gaps: Type.Array(statement),
+    /** The number of lines that quorate itself has left out, because the logs are too long. */
+    droppedLines: countSchema,
     /** What may cause an outage, and the stalls and lost connections that no other field has. */
     warnings: Type.Array(statement),
     /** What to change, and what to do at once if a member still has no leader. */

@@ -9,7 +9,7 @@ import {
   type SearchLimitOptions,
 } from "#checker/options/schema.ts";
 import type { IncidentReport } from "#checker/incident/schema.ts";
-import type { LogHistory, MemberAlias } from "#traces/logs/history/history.ts";
+import type { MemberAlias } from "#traces/logs/history/history.ts";
 import { dataTypeNames, type LinearizabilityReport } from "#checker/jepsen/schema.ts";
 import { classifyFiles, isSkippedFile, readClientHistory } from "#checker/jepsen/client-files.ts";
 import type { HistoryReadingOptions } from "#checker/jepsen/client-history.ts";
@@ -22,6 +22,7 @@ import type { AnalysisOptions } from "#checker/incident/explain/analysis.ts";
 import { compareRemedies, explainIncident } from "#checker/incident/incident.ts";
 import { listTraces } from "#checker/incident/report/traces.ts";
 import { toScenarioFile } from "#traces/format/scenario-file.ts";
+import { isUnreadByInvariants } from "#checker/incident/invariants/unread-lines.ts";
 import { validateLogs } from "#checker/incident/invariants/validate.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { withEvents } from "#traces/render/counterexample.ts";
@@ -62,15 +63,6 @@ const logOptionSchemas = {
   maxSeconds: searchLimitOptionSchemas.maxSeconds,
 };
 
-async function readSources(
-  caller: string,
-  sources: readonly LogSource[],
-  { members = [] }: LogOptions,
-): Promise<LogHistory> {
-  assertLogSources(sources, caller);
-  return await readLogs(sources, { members });
-}
-
 /** The options of {@link incident}. `heartbeatInterval` is in milliseconds. */
 export interface IncidentOptions extends LogOptions, AnalysisOptions {}
 
@@ -110,7 +102,8 @@ export async function incident(
   options: IncidentOptions = {},
 ): Promise<IncidentResult> {
   const settings = validateIncidentOptions(options);
-  const history = await readSources("incident", sources, settings);
+  assertLogSources(sources, "incident");
+  const history = await readLogs(sources, { members: settings.members ?? [] });
   const limits = startLimits({ maxSeconds: settings.maxSeconds ?? defaultMaxSeconds });
   const explained = await explainIncident(history, settings, limits);
   const result = await compareRemedies(
@@ -149,8 +142,9 @@ export async function validate(
   sources: readonly LogSource[],
   options: ValidateOptions = {},
 ): Promise<LogValidationReport> {
-  const history = await readSources("validate", sources, validateValidationOptions(options));
-  return validateLogs(history);
+  const { members = [] } = validateValidationOptions(options);
+  assertLogSources(sources, "validate");
+  return validateLogs(await readLogs(sources, { members, isUnread: isUnreadByInvariants }));
 }
 
 /**
@@ -160,8 +154,8 @@ export async function validate(
  *   in EDN, JSON or Jepsen's text log.
  * @param options - How to read each history, and its limits. The default is 60 seconds.
  * @returns A verdict for each history. A violation is a result, not an error.
- * @throws {@link UsageError} if a history cannot be read, is malformed, or has an operation that
- *   its data type lacks.
+ * @throws {@link UsageError} if a history cannot be read, does not fit in memory, is malformed, or
+ *   has an operation that its data type lacks.
  * @example
  * ```ts
  * const { histories } = await validateHistories(["history.edn"]);

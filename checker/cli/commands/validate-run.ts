@@ -8,6 +8,7 @@
  */
 
 import { formatValidationReport } from "#checker/cli/output/validation-report.ts";
+import { isUnreadByInvariants } from "#checker/incident/invariants/unread-lines.ts";
 import { canBeValidated, validateLogs } from "#checker/incident/invariants/validate.ts";
 import { classifyFiles, type ClassifiedFile } from "#checker/jepsen/client-files.ts";
 import { exitCodes } from "#checker/check/decide-answer.ts";
@@ -98,12 +99,11 @@ async function sortFiles(
 ): Promise<SortedFiles> {
   const members = options.member.map((text) => unwrapOrThrowUsageError(parseMemberAlias(text)));
   const possibleLogs = files.filter(({ isHistory }) => !isHistory);
-  const logs = await readLogs(possibleLogs, { members, maxSeconds: options.maxSeconds }).catch(
-    (error: unknown) => {
-      if (error instanceof NoLogError) return error;
-      throw error;
-    },
-  );
+  const reading = { members, maxSeconds: options.maxSeconds, isUnread: isUnreadByInvariants };
+  const logs = await readLogs(possibleLogs, reading).catch((error: unknown) => {
+    if (error instanceof NoLogError) return error;
+    throw error;
+  });
   const sources = logs instanceof NoLogError || !canBeValidated(logs) ? [] : logs.sources;
   return {
     logs,

@@ -33,6 +33,7 @@ const quiet: IncidentReport = {
   files: ["logs/a.log"],
   unexplained: [],
   gaps: [],
+  droppedLines: 0,
   warnings: [],
   fixes: [],
   steps: [],

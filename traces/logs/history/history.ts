@@ -230,6 +230,8 @@ export interface FileParseReport {
   readonly firstUnknownLine: number | null;
   /** The number of lines whose end is missing, as after a pager. */
   readonly cutLines: number;
+  /** The number of lines that were parsed, but not kept, because the logs are too long. */
+  readonly droppedLines: number;
   /** Whether any line has the level "info", at which Raft logs its elections. */
   readonly hasInfoLevel: boolean;
   /** Warnings about unread, dropped, overlong or binary lines. */

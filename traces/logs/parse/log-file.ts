@@ -5,29 +5,28 @@
 
 import { NotALogError, readLines } from "#traces/logs/files/lines.ts";
 import type { StreamedLogFile } from "#traces/logs/files/sources.ts";
-import { describeSystemError, formatCountWithNoun } from "#traces/util/format.ts";
+import { describeSystemError, formatWithThousandsSeparators } from "#traces/util/format.ts";
 import { LineParser } from "./line-parser.ts";
-import { RecordLimit } from "./record-limit.ts";
+import type { RecordLimit } from "./record-limit.ts";
 import type { ParsedLogFile, ReadFailure } from "./record.ts";
 import { LineRestorer } from "./screen-rows.ts";
 
 /**
- * Parses files, of which at most `maxRecords` records are kept in all. A file that cannot be read to
+ * Parses files, and keeps as many records as the limit allows. A file that cannot be read to
  * its end keeps the records before that point.
  */
 export async function parseLogFiles(
   files: readonly StreamedLogFile[],
-  maxRecords: number,
+  limit: RecordLimit,
   timeout: AbortSignal,
 ): Promise<ParsedLogFile[]> {
-  const limit = new RecordLimit(maxRecords);
   const readings: FileReading[] = [];
   for (const file of files) {
     const parser = new LineParser(file.name, limit.createBuffer());
     readings.push(await readFile(file, parser, timeout));
   }
   // A later file can displace the records of an earlier one, so none is finished before all are read.
-  return readings.map(finishFile);
+  return readings.map((reading) => finishFile(reading, limit));
 }
 
 interface FileReading {
@@ -81,7 +80,7 @@ const toReadFailure = (error: unknown): ReadFailure => ({
   reason: describeSystemError(error),
 });
 
-function finishFile(reading: FileReading): ParsedLogFile {
+function finishFile(reading: FileReading, { maxRecords }: RecordLimit): ParsedLogFile {
   const { parser, rows, cutLines, readFailure } = reading;
   const { records, showsEtcd, droppedLines, statistics } = parser.finish();
 
@@ -89,11 +88,20 @@ function finishFile(reading: FileReading): ParsedLogFile {
   if (readFailure !== null)
     warnings.push(`reading stopped before the end of the file (${readFailure.reason})`);
   warnings.push(...reading.warnings);
-  if (droppedLines > 0) {
-    const lines = formatCountWithNoun(droppedLines, "line");
-    warnings.push(`dropped ${lines} to stay within the memory limit, so counts may be too low`);
-  }
+  if (droppedLines > 0) warnings.push(describeDroppedLines(droppedLines, maxRecords));
 
-  const report = { file: parser.file, lines: rows, cutLines, warnings, ...statistics };
+  const report = {
+    file: parser.file,
+    lines: rows,
+    cutLines,
+    droppedLines,
+    warnings,
+    ...statistics,
+  };
   return { records, report, showsEtcd, readFailure };
+}
+
+function describeDroppedLines(droppedLines: number, maxRecords: number): string {
+  const [dropped, max] = [droppedLines, maxRecords].map(formatWithThousandsSeparators);
+  return `dropped ${dropped} of its lines, so counts may be too low. quorate keeps at most ${max} relevant lines of all logs together, and no option raises that limit. Give the logs of a shorter period`;
 }

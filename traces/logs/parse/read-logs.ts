@@ -29,6 +29,7 @@ import { parseLogFiles } from "./log-file.ts";
 import { assignMemberNames } from "./member-names.ts";
 import { splitIntoProcesses } from "./processes.ts";
 import type { ParsedLogFile } from "./record.ts";
+import { RecordLimit, type RecordTest } from "./record-limit.ts";
 import { cutAtReset } from "./reset.ts";
 import { selectEtcdLogs } from "./select-logs.ts";
 import { assignMissingTimeZones, rollOverNewYear } from "./unify-timestamps.ts";
@@ -39,6 +40,8 @@ export interface LogReadOptions {
   readonly members?: readonly MemberAlias[];
   /** The maximum number of records to keep from all files. The others are counted and dropped. */
   readonly maxRecords?: number;
+  /** Selects records that the caller does not read. At the limit, their repetitions go first, uncounted. */
+  readonly isUnread?: RecordTest;
   /** Reading stops after this time. The history then says which files it has not read to their end. */
   readonly maxSeconds?: number | undefined;
 }
@@ -62,10 +65,11 @@ export async function readLogs(
   sources: readonly LogSource[],
   options: LogReadOptions = {},
 ): Promise<LogHistory> {
-  const { members: aliases = [], maxRecords = defaultMaxRecords, maxSeconds } = options;
+  const { members: aliases = [], maxRecords = defaultMaxRecords, isUnread, maxSeconds } = options;
+  const limit = new RecordLimit(maxRecords, isUnread);
   const timeout = startTimeout(maxSeconds);
   const opened = sources.flatMap((source) => open(source, timeout));
-  const { logs, skipped } = selectEtcdLogs(await parseLogFiles(opened, maxRecords, timeout));
+  const { logs, skipped } = selectEtcdLogs(await parseLogFiles(opened, limit, timeout));
 
   const { wholeMembers, names, unattributed } = buildMembers(rollOverNewYear(logs), aliases);
   const { members, reset } = cutAtReset(wholeMembers);

@@ -2,21 +2,31 @@
  * Bounds the memory that logs of any length take. A member that is cut off for a day logs the same
  * campaign about every second, but only the beginning and the end of that day matter.
  *
- * When the limit is reached, the file with the most records gives some up. Repetitions go first, so
- * that a long outage keeps its beginning. If that frees too little, the file's older half goes too.
+ * When the limit is reached, the records that the caller does not read go first, which costs it nothing.
+ * If that frees too little, the file with the most records gives some up. It begins with repetitions, so
+ * that a long outage keeps its beginning. If need be, its older half goes too.
  */
 
-import { maxBy } from "es-toolkit";
+import { maxBy, sumBy } from "es-toolkit";
 
 import type { ServerLogEvent } from "#traces/logs/history/history.ts";
 import type { LogRecord } from "./record.ts";
+
+export type RecordTest = (record: LogRecord) => boolean;
+
+/** To free less than this part of the limit is not enough, since each pass visits all records. */
+const minFreedShare = 0.01;
 
 /** A limit that the buffers of several files share. */
 export class RecordLimit {
   readonly #buffers: RecordBuffer[] = [];
   #room: number;
 
-  constructor(maxRecords: number) {
+  /** @param isUnread - Tests whether the caller has no use for a record. */
+  constructor(
+    readonly maxRecords: number,
+    private readonly isUnread?: RecordTest,
+  ) {
     this.#room = maxRecords;
   }
 
@@ -28,8 +38,15 @@ export class RecordLimit {
 
   /** Makes room for one more record in any of the buffers. */
   reserve(): void {
-    if (this.#room <= 0) this.#room += maxBy(this.#buffers, ({ size }) => size)!.shrink();
+    if (this.#room <= 0) this.#makeRoom();
     this.#room -= 1;
+  }
+
+  #makeRoom(): void {
+    const { isUnread, maxRecords } = this;
+    if (isUnread) this.#room += sumBy(this.#buffers, (buffer) => buffer.dropUnread(isUnread));
+    if (this.#room < minFreedShare * maxRecords)
+      this.#room += maxBy(this.#buffers, ({ size }) => size)!.shrink();
   }
 }
 
@@ -52,6 +69,13 @@ export class RecordBuffer {
     this.#records.push(record);
   }
 
+  /** Returns the number of records that it has removed. They do not count as dropped. */
+  dropUnread(isUnread: RecordTest): number {
+    const oldSize = this.size;
+    this.#records = dropUnreadRepetitions(this.#records, isUnread);
+    return oldSize - this.size;
+  }
+
   /** Drops about a quarter of the records or more, and returns their number. */
   shrink(): number {
     const oldSize = this.size;
@@ -66,6 +90,42 @@ export class RecordBuffer {
   finish(): { readonly records: readonly LogRecord[]; readonly dropped: number } {
     return { records: this.#records, dropped: this.#dropped };
   }
+}
+
+/**
+ * Keeps the first and the last unread record of each kind between two starts or exits. Even an unread line shows
+ * that its process ran at that time, and which peers it had.
+ */
+function dropUnreadRepetitions(records: readonly LogRecord[], isUnread: RecordTest): LogRecord[] {
+  const repetitions = new Set<LogRecord>();
+  /** The latest record of each kind, or null while there has been only one. */
+  const latest = new Map<string, LogRecord | null>();
+  for (const record of records) {
+    if (!isUnread(record)) {
+      if (record.source === "server" || record.startupStage !== null) latest.clear();
+      continue;
+    }
+    const key = toUnreadKey(record);
+    const previous = latest.get(key);
+    if (previous) repetitions.add(previous);
+    latest.set(key, previous === undefined ? null : record);
+  }
+  return records.filter((record) => !repetitions.has(record));
+}
+
+/** One file may hold the lines of several members and processes. */
+function toUnreadKey(record: LogRecord): string {
+  const { origin, pid, statedId } = record;
+  const { kind } = record.source === "raft" ? record.parsed : record.event;
+  return [origin, pid, statedId, kind, readPeer(record)].join(" ");
+}
+
+/** Returns the peer whose existence a record shows, if there is one. */
+function readPeer(record: LogRecord): string | null {
+  if (record.source === "server") return "peer" in record.event ? record.event.peer : null;
+  const { fields } = record.parsed;
+  if ("from" in fields) return fields.from;
+  return "lead" in fields ? fields.lead : null;
 }
 
 /** The number of records that are kept on each side of a change, and at each end of the file. */
