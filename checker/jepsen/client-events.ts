@@ -1,6 +1,7 @@
 /** Parses the three notations of a Jepsen history into events: EDN, JSON and the text log. */
 
 import { ClientHistoryError, ValueReader, parseEdnValue, type EdnValue } from "./edn.ts";
+import type { MemoryGuard } from "./memory-guard.ts";
 
 /** One invocation or completion, and its line number. */
 export interface RawClientEvent {
@@ -10,7 +11,7 @@ export interface RawClientEvent {
 }
 
 /** The name of the logger that precedes each event in Jepsen's log. */
-const eventLogger = /jepsen\.(?:util|print)(?: -|:)? +(?=\d+\s|:nemesis\s)/;
+const eventLogger = /jepsen\.(?:util|print)(?: -|:)? +(?=(?:\d+|:nemesis)[ \t])/;
 const textEvent = /^\s*(\d+|:[\w-]+)\s+:(\S+)\s+:?(\S+)\s*(.*)$/s;
 
 /**
@@ -24,20 +25,24 @@ export function selectEventParser(head: string): EventParser | null {
   if (first === "{" && /[{\s]:valid\?\s/.test(head) && !/\}\s*\n[{#]/.test(head)) return null;
   if (first !== undefined && "[({#".includes(first)) {
     if (/"type"\s*:\s*":?(?:invoke|ok)"/.test(head) && /"(?:process|f)"\s*:/.test(head))
-      return (text) => parseMaps(text, "JSON");
+      return (text, memory) => parseMaps(text, "JSON", memory);
     if (/[{,\s]:(?:process\s+[\d:]|type\s+:(?:invoke|ok|fail|info)\b)/.test(head))
-      return (text) => parseMaps(text, "EDN");
+      return (text, memory) => parseMaps(text, "EDN", memory);
   }
   const isTextLog = /(?:^|jepsen\.(?:util|print)\W{1,3})\d+[ \t]+:invoke[ \t]/m.test(head);
   return isTextLog ? parseTextLog : null;
 }
 
 /** @throws ClientHistoryError if the syntax is invalid. */
-type EventParser = (text: string) => Iterable<RawClientEvent>;
+type EventParser = (text: string, memory: MemoryGuard) => Iterable<RawClientEvent>;
 
 /** Parses a sequence of maps in any layout, which may be enclosed in a vector or list. */
-function* parseMaps(text: string, notation: "EDN" | "JSON"): Iterable<RawClientEvent> {
-  const reader = new ValueReader(text, notation);
+function* parseMaps(
+  text: string,
+  notation: "EDN" | "JSON",
+  memory: MemoryGuard,
+): Iterable<RawClientEvent> {
+  const reader = new ValueReader(text, notation, memory);
   const readEvent = (): RawClientEvent => {
     const { line, position } = reader;
     const fields = reader.read();
@@ -46,6 +51,7 @@ function* parseMaps(text: string, notation: "EDN" | "JSON"): Iterable<RawClientE
         line,
         "expected a map with the fields process, type, f and value",
       );
+    if (notation === "JSON") memory.reserve(reader.position - position);
     try {
       // The reader takes JSON's commas and colons for spaces, so it does not check them.
       if (notation === "JSON") JSON.parse(text.slice(position, reader.position));
@@ -67,23 +73,32 @@ function* parseMaps(text: string, notation: "EDN" | "JSON"): Iterable<RawClientE
  * Parses jepsen.log or history.txt, in which an event has the columns process, type, function,
  * value and error. The other lines of jepsen.log are skipped, as are the further lines of an error.
  */
-function* parseTextLog(log: string): Iterable<RawClientEvent> {
-  const lines = log.split(/\r?\n/);
-  const hasLogger = lines.some((text) => eventLogger.test(text));
+function* parseTextLog(log: string, memory: MemoryGuard): Iterable<RawClientEvent> {
+  const hasLogger = eventLogger.test(log);
   let isInError = false;
-  for (const [i, text] of lines.entries()) {
-    const columns = hasLogger ? text.split(eventLogger)[1] : text;
+  for (const [line, text] of numberLines(log)) {
+    const columns = hasLogger ? text.split(eventLogger, 2)[1] : text;
     if (columns === undefined || columns.trim() === "") continue;
     if (isInError && !/^\s*(?:\d+|:[\w-]+)\s+:/.test(columns)) continue;
     const [, process, type, f, rest = ""] = textEvent.exec(columns) ?? [];
     if (process === undefined)
-      throw new ClientHistoryError(i + 1, 'expected an event such as "0 :invoke :write 3"');
-    const [valueText = "", error] = rest.split("\t");
+      throw new ClientHistoryError(line, 'expected an event such as "0 :invoke :write 3"');
+    const [valueText = "", error] = rest.split("\t", 2);
     isInError = error !== undefined;
     // The value of any other event is only displayed, and need not be valid EDN.
     const isChecked = !process.startsWith(":") && (type === "invoke" || type === "ok");
-    const value = isChecked ? parseEdnValue(valueText, i + 1) : valueText;
+    const value = isChecked ? parseEdnValue(valueText, line, memory) : valueText;
     const fields: Record<string, EdnValue | undefined> = { process, type, f, value };
-    yield { line: i + 1, getField: (name) => fields[name] };
+    yield { line, getField: (name) => fields[name] };
+  }
+}
+
+/** Yields each line with its number. An array of all lines could take many times the memory of the text. */
+function* numberLines(text: string): Iterable<[line: number, text: string]> {
+  for (let start = 0, line = 1; start < text.length; line += 1) {
+    const newline = text.indexOf("\n", start);
+    const end = newline === -1 ? text.length : newline;
+    yield [line, text.slice(start, text[end - 1] === "\r" ? end - 1 : end)];
+    start = end + 1;
   }
 }

@@ -1,5 +1,6 @@
 /** Tells client histories from other files by their content, and reads them. */
 
+import { isAscii } from "node:buffer";
 import { statSync } from "node:fs";
 import { basename, dirname } from "node:path";
 import { Readable } from "node:stream";
@@ -8,6 +9,7 @@ import { attemptAsync } from "es-toolkit";
 
 import { selectEventParser } from "./client-events.ts";
 import { parseClientHistory, type HistoryReadingOptions } from "./client-history.ts";
+import { HistoryTooLargeError, MemoryGuard } from "./memory-guard.ts";
 import { decompress, type FileChunks } from "#traces/logs/files/lines.ts";
 import {
   describeUnreadablePath,
@@ -106,39 +108,65 @@ async function bufferHead(stream: FileChunks): Promise<[head: FileChunks, whole:
 
 /** Decodes the first bytes of a file. Errors in its content are left for whoever reads all of it. */
 async function decodeHead(chunks: FileChunks): Promise<string> {
-  const { bytes, error } = await readBytes(chunks, headBytes);
+  const { parts, error } = await readBytes(chunks, headBytes);
   if (error?.syscall === "open") throw error;
-  return new TextDecoder().decode(bytes.subarray(0, headBytes));
+  return new TextDecoder().decode(Buffer.concat(parts).subarray(0, headBytes));
 }
 
 /** Reads a file's decompressed content until it ends, fails or exceeds `maxBytes`. */
-async function readBytes(chunks: FileChunks, maxBytes: number) {
+async function readBytes(chunks: FileChunks, maxBytes: number, memory?: MemoryGuard) {
   const parts: Uint8Array[] = [];
   let length = 0;
   const [error] = await attemptAsync<void, NodeJS.ErrnoException>(async () => {
     for await (const part of decompress(chunks)) {
+      memory?.reserve(part.length);
       parts.push(part);
       length += part.length;
       if (length > maxBytes) break;
     }
   });
-  return { bytes: Buffer.concat(parts), error };
+  if (error instanceof HistoryTooLargeError) throw error;
+  return { parts, length, error };
 }
 
 /** Tests whether a file merely lies in the same directory as the histories, or repeats one. */
 export const isSkippedFile = ({ isHistory, isNamed, isCopy }: ClassifiedFile): boolean =>
   isCopy === true || (!isHistory && !isNamed);
 
-/** Reads and parses a plain or gzip-compressed history. Throws `UsageError` if that fails. */
+/** About what the index of a key and its searches take in memory before they have any states. */
+const bytesPerKey = 1000;
+
+/**
+ * Reads and parses a plain or gzip-compressed history.
+ *
+ * @throws HistoryTooLargeError if the history would leave no room to check it.
+ * @throws UsageError if it cannot be read, or is malformed.
+ */
 export async function readClientHistory(file: ClassifiedFile, options: HistoryReadingOptions) {
-  const { name, chunks, isHistory } = file;
+  const { name, isHistory } = file;
   if (!isHistory) throw new UsageError(`${name}: expected a Jepsen history in EDN, JSON or text.`);
-  const { bytes, error } = await readBytes(chunks, maxHistoryBytes);
+  const memory = new MemoryGuard(name);
+  const text = await readText(file, memory);
+  const history = unwrapOrThrowUsageError(parseClientHistory(name, text, options));
+
+  // The check indexes all keys before it first looks at its limits.
+  const keys = new Set(history.operations.map(({ key }) => key));
+  memory.reserve(keys.size * bytesPerKey);
+  return history;
+}
+
+async function readText({ name, chunks }: ClassifiedFile, memory: MemoryGuard): Promise<string> {
+  const { parts, length, error } = await readBytes(chunks, maxHistoryBytes, memory);
   if (error) throw new UsageError(`${name}: cannot be read (${describeSystemError(error)}).`);
-  if (bytes.length > maxHistoryBytes)
-    throw new UsageError(
-      `${name}: expected at most ${maxHistoryBytes >> 20} MiB. Split it by key.`,
+  if (length > maxHistoryBytes)
+    throw new HistoryTooLargeError(
+      name,
+      `this history exceeds the fixed limit of ${maxHistoryBytes >> 20} MiB, which no option raises`,
     );
-  const text = new TextDecoder().decode(bytes);
-  return unwrapOrThrowUsageError(parseClientHistory(name, text, options));
+
+  memory.reserve(length);
+  const bytes = Buffer.concat(parts.splice(0));
+  // One character outside Latin-1 makes every character of a string take two bytes.
+  memory.reserve(isAscii(bytes) ? length : 2 * length);
+  return new TextDecoder().decode(bytes);
 }

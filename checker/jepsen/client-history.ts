@@ -14,6 +14,7 @@ import { formatArgument } from "./arguments.ts";
 import { selectEventParser } from "./client-events.ts";
 import { ClientHistoryError, parseEdnValue } from "./edn.ts";
 import { inferLayout, type Layout } from "./layout.ts";
+import { MemoryGuard } from "./memory-guard.ts";
 import { pairEvents, type NemesisEvent } from "./pairing.ts";
 import { validateEvent, type ClientEvent } from "./validate-event.ts";
 
@@ -41,6 +42,7 @@ export interface ClientHistory {
  * own, and otherwise as in the text.
  *
  * @returns The history, or an error that starts with the file and line.
+ * @throws HistoryTooLargeError if it does not fit in memory.
  */
 export function parseClientHistory(
   file: string,
@@ -49,12 +51,17 @@ export function parseClientHistory(
 ): Result<ClientHistory> {
   const parse = selectEventParser(text);
   if (parse === null) return err(`${file}: expected a Jepsen history in EDN, JSON or text.`);
+  const memory = new MemoryGuard(file);
   try {
-    const events = Array.from(parse(text), validateEvent);
+    const events = Array.from(parse(text, memory), (event) => {
+      memory.reserve(bytesPerEvent);
+      return validateEvent(event);
+    });
+    memory.reserve(events.length * bytesToSortEvent);
     const notes = sortEvents(events);
     const { dataType, independent } = inferLayout(events, options, notes);
-    const initialValue = readInitialValue(options, dataType);
-    const paired = pairEvents(events, { dataType, independent }, notes);
+    const initialValue = readInitialValue(options, dataType, memory);
+    const paired = pairEvents(events, { dataType, independent }, notes, memory);
     return { ok: true, value: { file, dataType, initialValue, ...paired, notes: [...notes] } };
   } catch (error) {
     if (!(error instanceof ClientHistoryError)) throw error;
@@ -63,12 +70,20 @@ export function parseClientHistory(
   }
 }
 
+/** About what an event takes in memory, and what the set of all indexes adds while it grows. */
+const bytesPerEvent = 300;
+const bytesToSortEvent = 60;
+
 /** The line of an error in the initial value, which is not part of the file. */
 const optionLine = 0;
 
-function readInitialValue({ initialValue }: HistoryReadingOptions, dataType: DataTypeName): string {
+function readInitialValue(
+  { initialValue }: HistoryReadingOptions,
+  dataType: DataTypeName,
+  memory: MemoryGuard,
+): string {
   if (initialValue === undefined) return dataType === "kv" ? '""' : "nil";
-  const value = parseEdnValue(initialValue.replaceAll("\n", " "), optionLine);
+  const value = parseEdnValue(initialValue.replaceAll("\n", " "), optionLine, memory);
   return formatArgument(value, dataType, optionLine);
 }
 

@@ -3,6 +3,8 @@
  * repeated field and lose the line numbers, any of which can hide or invent a violation.
  */
 
+import type { MemoryGuard } from "./memory-guard.ts";
+
 /**
  * A vector or list, a map by the text of its keys, or the canonical EDN text of any other value,
  * such as `3`, `:ok`, `"a"` or `nil`.
@@ -38,6 +40,9 @@ const syntaxes = {
 const closers: Record<string, string> = { "[": "]", "(": ")", "{": "}", "#{": "}" };
 const maxDepth = 200;
 
+/** About what a value takes in memory, with its place in a collection. */
+const bytesPerValue = 64;
+
 /** Reads consecutive values from a text. Its methods throw {@link ClientHistoryError}. */
 export class ValueReader {
   position = 0;
@@ -47,6 +52,7 @@ export class ValueReader {
   constructor(
     private readonly text: string,
     private readonly notation: keyof typeof syntaxes,
+    private readonly memory: MemoryGuard,
     firstLine = 1,
   ) {
     this.#line = firstLine;
@@ -85,6 +91,7 @@ export class ValueReader {
     if (depth > maxDepth) this.fail(`a value is nested more than ${maxDepth} levels deep`);
     if (this.peek(depth) === "") this.fail("expected a value");
     const token = this.#match(syntaxes[this.notation].token);
+    this.memory.reserve(bytesPerValue);
     if (token === '"') return this.#readString();
     if (token === '#"') return `#${this.#readRawString()}`;
     if (token.length <= 2 && token in closers) return this.#readCollection(token, depth + 1);
@@ -93,7 +100,12 @@ export class ValueReader {
 
     // `##Inf` and `#'name` are atoms. Any other # begins a tag, which applies to the next value.
     const isTag = /^#[^#']/.test(token);
-    if (!isTag) return normalizeNumber(token, this.notation === "EDN");
+    if (!isTag) {
+      // A number such as 1e999 is far longer than its token.
+      const atom = normalizeNumber(token, this.notation === "EDN");
+      this.memory.reserve(atom.length);
+      return atom;
+    }
     const tagged = this.read(depth + 1);
     return depth === 0 && tagged instanceof Map ? tagged : `${token} ${formatEdnValue(tagged)}`;
   }
@@ -111,7 +123,11 @@ export class ValueReader {
   #readCollection(opener: string, depth: number): EdnValue {
     const elements: EdnValue[] = [];
     const { line } = this;
-    while (!this.tryClose(opener, line, depth)) elements.push(this.read(depth));
+    while (!this.tryClose(opener, line, depth)) {
+      elements.push(this.read(depth));
+      // A large collection is copied as a whole, when it grows and when it becomes a map or a text.
+      if (elements.length % 4096 === 0) this.memory.reserve(elements.length * bytesPerValue);
+    }
     if (opener === "#{") return `#{${elements.map(formatEdnValue).sort().join(" ")}}`;
     if (opener !== "{") return elements;
     if (elements.length % 2 === 1) this.fail("a map has a key without a value");
@@ -135,6 +151,8 @@ export class ValueReader {
   #readString(): string {
     const raw = this.#readRawString();
     if (!/[\\\p{Cc}]/u.test(raw)) return raw;
+    // At worst, each character is a match of its own, and becomes an escape.
+    this.memory.reserve(raw.length * bytesPerValue);
     // EDN has the escapes of JSON, but also allows control characters as they are.
     const json = raw.replaceAll(/\p{Cc}/gu, (control) => JSON.stringify(control).slice(1, -1));
     try {
@@ -169,8 +187,8 @@ function normalizeNumber(token: string, hasFloats: boolean): string {
 }
 
 /** Parses a text that must be exactly one EDN value. */
-export function parseEdnValue(text: string, line: number): EdnValue {
-  const reader = new ValueReader(text, "EDN", line);
+export function parseEdnValue(text: string, line: number, memory: MemoryGuard): EdnValue {
+  const reader = new ValueReader(text, "EDN", memory, line);
   const value = reader.read(1);
   if (reader.peek() !== "") reader.fail("expected one value, such as nil, 3 or [3 4]");
   return value;

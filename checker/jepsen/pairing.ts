@@ -12,6 +12,7 @@ import { formatValueForError } from "#traces/format/schema-errors.ts";
 import { readArguments } from "./arguments.ts";
 import { ClientHistoryError, formatEdnValue } from "./edn.ts";
 import { isRead, type Layout } from "./layout.ts";
+import type { MemoryGuard } from "./memory-guard.ts";
 import { isNemesis, unquote, type ClientEvent } from "./validate-event.ts";
 
 export interface NemesisEvent {
@@ -31,16 +32,21 @@ export function pairEvents(
   events: readonly ClientEvent[],
   layout: Layout,
   notes: Set<string>,
+  memory: MemoryGuard,
 ): { operations: ClientOperation[]; nemesis: NemesisEvent[] } {
   const list = new OperationList(layout, notes);
   const nemesis: NemesisEvent[] = [];
   for (const [at, event] of events.entries()) {
+    memory.reserve(bytesPerOperation);
     if (isNemesis(event)) nemesis.push(toNemesisEvent(event, at));
     else if (event.type === "invoke") list.invoke(event, at);
     else list.complete(event, at);
   }
   return { operations: list.operations, nemesis };
 }
+
+/** About what an operation takes in memory. Its completion replaces it by a new one. */
+const bytesPerOperation = 500;
 
 function toNemesisEvent({ line, f, value }: ClientEvent, at: number): NemesisEvent {
   const detail = unquote(formatEdnValue(value ?? "nil"));

@@ -76,6 +76,8 @@ const historyResultSchema = strictObject({
   /** The number of keys that a limit left undecided. */
   undecidedKeys: countSchema,
   stopReason: Type.Union([stringEnum("states", "time", "interrupted", "memory"), Type.Null()]),
+  /** If the reason is "memory": that of `--max-memory`, Node's heap, or the largest table of one search. */
+  fullMemory: Type.Optional(stringEnum("machine", "heap", "table")),
   states: countSchema,
   notes: Type.Array(Type.String()),
   /** The path of the HTML timeline. It is present only with `--out`. */

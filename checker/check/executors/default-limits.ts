@@ -56,3 +56,10 @@ function isHeapFull(): boolean {
   const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics();
   return used > heapShare * (limit - youngBytes);
 }
+
+/** Returns the limit of which more than `share` would be in use after `bytes` are allocated, or null. */
+export function findMemoryLimitInReach(bytes: number, share: number): MemoryLimit | null {
+  const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics();
+  if (used + bytes > share * (limit - youngBytes)) return "heap";
+  return measureMemoryMb() + bytes / bytesPerMb > share * readMemoryLimitMb() ? "machine" : null;
+}

@@ -34,6 +34,7 @@ import { hideLocalPaths } from "#traces/util/files.ts";
 import { groupToMap } from "#traces/util/group.ts";
 import { startLimits } from "#checker/check/executors/default-limits.ts";
 import { checkLinearizability } from "#checker/jepsen/linearizability.ts";
+import { HistoryTooLargeError } from "#checker/jepsen/memory-guard.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { formatTerminalTable } from "#checker/cli/output/table.ts";
 import { formatReportNote } from "#checker/cli/output/validation-report.ts";
@@ -90,7 +91,7 @@ async function checkFile(file: ClassifiedFile, options: HistoryOptions, errors: 
   const history = await readClientHistory(file, options).catch(returnUsageError);
   if (history instanceof UsageError) {
     // The command line then shows an example of a valid history.
-    history.fileKind = "history";
+    if (!(history instanceof HistoryTooLargeError)) history.fileKind = "history";
     errors.push(history);
     return null;
   }

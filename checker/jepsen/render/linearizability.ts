@@ -6,9 +6,11 @@ import type {
   LinearizabilityViolation,
 } from "#checker/jepsen/schema.ts";
 import {
+  escapeUntrustedText,
   formatCountWithNoun,
   formatList,
   formatWithThousandsSeparators,
+  toPlainLine,
 } from "#traces/util/format.ts";
 
 /** The number of violations that a report shows in detail. JSON lists all of them. */
@@ -16,13 +18,13 @@ export const maxShownViolations = 5;
 
 const maxValueLength = 60;
 
-/** Shortens text from a history, and replaces its control characters. */
+/** Shortens text from a history, and escapes whatever could control a terminal. */
 export function abbreviate(text: string): string {
   const short =
     text.length > maxValueLength
       ? `${text.slice(0, maxValueLength / 2)}…${text.slice(-maxValueLength / 2)}`
       : text;
-  return short.replaceAll(/[\p{Cc}\p{Cf}\p{Zl}\p{Zp}]/gu, "\ufffd");
+  return escapeUntrustedText(short);
 }
 
 /** Formats an operation as "read 1", "cas 1 → 2" or, with the version 7, "cas 1 → [7 2]". */
@@ -45,18 +47,25 @@ function abbreviateAfterCommonPrefix([first = "", ...others]: readonly string[])
 }
 
 export function formatHistoryVerdict(result: LinearizabilityResult): string {
-  const { file, verdict, stopReason, linearizableFrom, keys } = result;
+  const { verdict, stopReason, fullMemory = "machine", linearizableFrom, keys } = result;
+  const file = toPlainLine(result.file);
   if (linearizableFrom !== undefined)
     return `${file} is not linearizable, but it is if ${keys > 1 ? "each key" : "the register"} starts as ${abbreviate(linearizableFrom)}`;
   if (verdict === "linearizable") return `${file} is linearizable`;
   if (verdict === "not-linearizable") return `${file} is not linearizable`;
   if (stopReason === null) return `${file} is unknown, because no operation has a result to check`;
   if (stopReason === "interrupted") return `${file} is unknown, because the search was interrupted`;
-  const limit = { states: "--max-states", time: "--max-seconds", memory: "--max-memory" }[
-    stopReason
-  ];
-  return `${file} is unknown, because the search reached the ${limit} limit`;
+  const limit = limitNames[stopReason === "memory" ? fullMemory : stopReason];
+  return `${file} is unknown, because the search reached ${limit}`;
 }
+
+const limitNames = {
+  states: "the --max-states limit",
+  time: "the --max-seconds limit",
+  machine: "the --max-memory limit",
+  heap: "the limit of Node's heap, which NODE_OPTIONS=--max-old-space-size=MB can raise",
+  table: "the fixed limit of 16 million states for one key",
+};
 
 /** Formats the size of a history, as in "6 operations (5 ok, 1 fail, 0 info) on 2 keys". */
 export function formatHistorySize(result: LinearizabilityResult): string {
