@@ -7,7 +7,11 @@
  * Each check of a single member returns the part of that message from the dot on, or null.
  */
 
-import type { InitialMemberSpec, Scenario } from "#model/cluster/scenarios.ts";
+import {
+  initialStatesByScenario,
+  type InitialMemberSpec,
+  type Scenario,
+} from "#model/cluster/scenarios.ts";
 import { noNode } from "#model/raft/ids.ts";
 import { listSingleChanges } from "#model/raft/membership.ts";
 import type { SingleChange } from "#model/raft/node.ts";
@@ -21,6 +25,13 @@ import { formatAlternatives, formatValueForError } from "./schema-errors.ts";
  * steps are checked later, during replay.
  */
 export function findTraceClusterError({ scenarioSettings, members }: Trace): string | null {
+  const { members: size, start } = scenarioSettings;
+  if (size !== members.length)
+    return `scenarioSettings.members: expected ${members.length} (the length of "members"), got ${size}.`;
+  const { minMembers } = initialStatesByScenario[start];
+  if (scenarioSettings.cluster === undefined && size < minMembers)
+    return `scenarioSettings.members: expected at least ${minMembers} for the initial state of ${start}, got ${size}.`;
+
   const unknown: string[] = [];
   const { cluster } = numberMembers<Scenario>(scenarioSettings, members, (name) =>
     unknown.push(name),

@@ -9,6 +9,7 @@ import { existsSync, readdirSync } from "node:fs";
 import { basename, join } from "node:path";
 
 import { Option } from "commander";
+import { attempt } from "es-toolkit";
 
 import { loadWithTimeout } from "#checker/check/executors/endless-calls.ts";
 import { resolveVariant } from "#checker/options/setup.ts";
@@ -19,6 +20,7 @@ import { assertTraceUsesVariantModule, usesModule } from "#checker/library/repla
 import type { Trace } from "#traces/format/documents.ts";
 import { parseTraceDocument } from "#traces/format/read.ts";
 import { tryStat } from "#traces/util/files.ts";
+import { describeSystemError } from "#traces/util/format.ts";
 import { UsageError, unwrapOrThrowUsageError } from "#traces/util/usage-error.ts";
 
 export const createVariantOption = (): Option =>
@@ -36,13 +38,15 @@ export interface TraceOptions {
 }
 
 /** A check writes trace.json, and a comparison also row-2.json and so on. */
-const traceFileName = /^((.+\.)?trace|row-\d+)\.json$/;
+const traceFileName = /^((.+\.)?trace|row-\d+)\.json$/s;
 
 /** Returns a file's own path, or those of the traces in a folder and its subfolders. */
 export function listTraceFiles(path: string): string[] {
   if (!tryStat(path)?.isDirectory()) return [path];
 
-  const names = readdirSync(path, { recursive: true, encoding: "utf8" });
+  const [error, names] = attempt(() => readdirSync(path, { recursive: true, encoding: "utf8" }));
+  if (names === null)
+    throw new UsageError(`${path}: cannot be searched for traces (${describeSystemError(error)}).`);
   const traces = names.filter((name) => traceFileName.test(basename(name))).sort();
   if (traces.length > 0) return traces.map((name) => join(path, name));
   throw new UsageError(

@@ -1,7 +1,7 @@
 /** Formats the text report of `quorate validate` on etcd's logs. */
 
 import type { LogValidationReport } from "#traces/logs/validation-report.ts";
-import { formatCountWithNoun, formatList, wrapText } from "#traces/util/format.ts";
+import { formatCountWithNoun, formatList, toPlainLine, wrapText } from "#traces/util/format.ts";
 
 /** Formats a sentence as a wrapped paragraph that starts with "Note:". */
 export const formatReportNote = (note: string): string =>
@@ -19,9 +19,9 @@ export function formatValidationReport(validation: LogValidationReport): string 
   };
   const output = [headlines[verdict]];
   for (const { invariant, message, lines: cited } of violations.slice(0, maxPrintedViolations)) {
-    output.push("", ...wrapText(`${invariant}: ${message}`, "", "  ", 79));
+    output.push("", ...wrapText(toPlainLine(`${invariant}: ${message}`), "", "  ", 79));
     for (const { member, file, line, text } of cited)
-      output.push(`  ${member}, ${file}:${line}`, `    ${text}`);
+      output.push(`  ${toPlainLine(`${member}, ${file}`)}:${line}`, `    ${toPlainLine(text)}`);
   }
   if (violations.length > maxPrintedViolations)
     output.push("", `Use --format json to see all ${violations.length} violations.`);

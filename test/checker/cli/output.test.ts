@@ -38,6 +38,9 @@ test.for([
   ["escapes other sequences", "\u001b[2J\u009b", "\\u001b[2J\\u009b"],
   ["escapes carriage returns", "\r", "\\u000d"],
   ["escapes changes of direction", "\u202e\u2066", "\\u202e\\u2066"],
+  ["escapes a command to a CI runner", "a ##[error]b", "a \\u0023#[error]b"],
+  ["escapes a command that begins a line", "a\n ::error::b", "a\n \\u003a:error::b"],
+  ["keeps an IPv6 address", "::1 and [::1]:2380", "::1 and [::1]:2380"],
 ] as const)("the output %s", ([, text, escaped]) => {
   expect(escapeControlCharacters(text)).toBe(escaped);
 });
