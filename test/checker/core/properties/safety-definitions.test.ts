@@ -99,6 +99,12 @@ function spreadTerms(member: Member): Member {
   return { ...member, term: spread(member.term), log: { ...member.log, runs } };
 }
 
+/** Gives each member the ID of the next one, and keeps for whom it has voted. */
+function rotateIds(member: Member): Member {
+  const rotate = (id: number) => asNodeId(id === 0 ? 0 : (id % 3) + 1);
+  return { ...member, id: rotate(member.id), vote: rotate(member.vote) };
+}
+
 /** Judges a cluster, and a step that takes its first member to the state of its second. */
 function judgeStateAndStep(invariant: ClusterInvariant, members: readonly Member[]): string {
   const [before, other] = members as [Member, Member];
@@ -115,15 +121,17 @@ const hiddenFromRandomSearch =
 
 function listBrokenRules(invariant: ClusterInvariant): string[] {
   const violating = clusters.filter((members) => isViolatedIn(invariant, members));
-  const readsSizeOfTerm = clusters.some(
-    (members) =>
-      judgeStateAndStep(invariant, members) !==
-      judgeStateAndStep(invariant, members.map(spreadTerms)),
+  // The proof keeps only the order of terms, and lets only the member with the first ID lead.
+  const readsTermOrId = [spreadTerms, rotateIds].some((rename) =>
+    clusters.some(
+      (members) =>
+        judgeStateAndStep(invariant, members) !== judgeStateAndStep(invariant, members.map(rename)),
+    ),
   );
   const readsCrash = clusters.some(([member]) => isViolatedByCrash(invariant, member));
 
   const broken: string[] = [];
-  if (readsSizeOfTerm || readsCrash || !violating.every((each) => isSeenByProof(invariant, each)))
+  if (readsTermOrId || readsCrash || !violating.every((each) => isSeenByProof(invariant, each)))
     broken.push(hiddenFromProof);
   if (!violating.every((each) => isSeenByRandomSearch(invariant, each)))
     broken.push(hiddenFromRandomSearch);
@@ -180,6 +188,12 @@ test.for([
   ["a member that is down", forbidState((all) => all.some(({ up }) => !up)), both],
   ["a high term", forbidState((all) => all.some(({ term }) => term > 1000)), [hiddenFromProof]],
   ["a jump of terms", forbidStep((old, { term }) => term > old.term + 5), [hiddenFromProof]],
+  [
+    "a commit at one particular member",
+    forbidState((all) => all.some(({ id, commit }) => id === 3 && commit > 0)),
+    [hiddenFromProof],
+  ],
+  ["a vote for one particular member", forbidStep((_, { vote }) => vote === 3), [hiddenFromProof]],
   ["a crash", forbidStep((_, { up }) => !up), [hiddenFromProof]],
   [
     "two leaders, without a history",
