@@ -3,7 +3,8 @@
 import { partition, uniqBy, windowed, without } from "es-toolkit";
 
 import type { Row } from "#checker/check/result.ts";
-import type { RaftVariant } from "#model/cluster/variants.ts";
+import { featureNouns, listUnsupported, type OptionalFeature } from "#model/cluster/unsupported.ts";
+import { declaredSuffix, type RaftVariant } from "#model/cluster/variants.ts";
 import { listRuleValues } from "#model/raft/rules.ts";
 import { formatCountWithNoun, formatList } from "#traces/util/format.ts";
 
@@ -41,8 +42,19 @@ export function describeDifference(
 ): string {
   const { name, rules, rollout, description } = variant;
   if (rollout !== undefined) return `${name} is ${description}.`;
-  if (rules.module !== undefined) return `${name} is a module that extends ${other.name}.`;
 
+  const lacks = listUnsupported(rules);
+  const lack = lacks.length > 0 ? ` It declares ${formatLacks(lacks)}.` : "";
+  if (rules.module === undefined) return describeRules(variant, other, verbose) + lack;
+  const relation = other.name.includes(declaredSuffix) ? "whose base is" : "that extends";
+  return `${name} is a module ${relation} ${other.name}.${lack}`;
+}
+
+/** Returns a phrase such as "no reads and no snapshots". */
+export const formatLacks = (features: readonly OptionalFeature[]): string =>
+  formatList(features.map((feature) => `no ${featureNouns[feature]}`));
+
+function describeRules({ name, rules }: RaftVariant, other: RaftVariant, verbose: boolean): string {
   const otherValues = listRuleValues(other.rules);
   const changed = [...listRuleValues(rules)]
     // The wording of log lines is no behavior.

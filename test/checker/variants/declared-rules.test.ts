@@ -4,7 +4,9 @@ import { describe, expect, test } from "vitest";
 
 import type { CheckOptions } from "#checker/check/check-options.ts";
 import { stateAnswer } from "#checker/check/report/answer.ts";
+import { describeDifferences } from "#checker/check/report/differences.ts";
 import { summarizeRow } from "#checker/check/report/json.ts";
+import { formatJunitReport } from "#checker/check/report/junit.ts";
 import { chooseHint } from "#checker/cli/output/hints.ts";
 import { getVariantSteps } from "#checker/core/variant-steps/loaded-module.ts";
 import { planForVariant } from "#checker/library/replay/other-variant.ts";
@@ -38,12 +40,14 @@ test.for([
     "rules: { prevote: true }",
     'variant.rules: there is no rule "prevote" (did you mean "preVote"?)',
   ],
-  ["rules: { electionTick: 5 }", 'there is no rule "electionTick"'],
+  ["rules: { electionTick: 5 }", "Choose the timeout with --election-tick"],
+  ["rules: { oneEntryPerAppend: true }", "A step can pass it"],
   ['rules: { preVote: "yes" }', "variant.rules.preVote: expected one of true, false"],
   ["rules: []", "variant.rules: expected an object"],
   ['unsupported: ["learners"]', "variant.unsupported: expected an array with some of"],
   ['unsupported: "reads"', "variant.unsupported: expected an array with some of"],
   ['rules: { fsync: "instant" }, storage: { sync: () => "background" }', "storage has no effect"],
+  ['rules: { fsync: "never" }, storage: { sync: () => "beforeSend" }', "fsync: it has no effect"],
 ])("a module with %s is refused", ([fields, error]) => expect(() => load(fields!)).toThrow(error));
 
 describe("the base", () => {
@@ -66,6 +70,29 @@ describe("the base", () => {
 
   test("has no name without its module", () => {
     expect(() => resolveVariant("etcd-3.6+declared")).toThrow(/is the base of a module/);
+  });
+
+  test("is named in a comparison, with what the module lacks", () => {
+    const compare = (fields: string) =>
+      describeDifferences([buildRow("etcd-3.6", []), buildRow(write(fields), [])]);
+    expect(compare(`rules: { preVote: false }, ${idleStep}`)).toEqual([
+      "mine is a module whose base is etcd-3.6+declared.",
+    ]);
+    expect(compare('unsupported: ["reads"]')).toEqual([
+      "mine has the same rules as etcd-3.6. It declares no reads.",
+    ]);
+  });
+
+  slowTest.for<[string, CheckOptions]>([
+    ["unknown", { scenario: "leader-down" }],
+    ["fail", { set: ["preVote=false"] }],
+  ])("gets no advice on declarations from one scenario (%s)", async ([verdict, options]) => {
+    const file = write(`rules: { preVote: true }, ${idleStep}`, "etcd-3.4");
+    const row = await runPlan(
+      planFor(file, { ...options, properties: ["EventuallyStableLeader"] }),
+    );
+    expect(row.verdict).toBe(verdict);
+    expect(chooseHint(row) ?? "").not.toContain("declarations");
   });
 
   slowTest("keeps a declared rule from hiding an idle step", async () => {
@@ -93,6 +120,7 @@ describe("a FAIL", () => {
     expect(stateAnswer(row)).toContain(
       "Its base, etcd-3.6+declared, fails too after the same actions.",
     );
+    expect(formatJunitReport([row]).match(/fails too after the same actions/g)).toHaveLength(1);
     expect(summarizeRow(row).baseFailure).toEqual({
       base: "etcd-3.6+declared",
       when: "sameActions",

@@ -1,5 +1,6 @@
 /** Tests which rules a step may pass to `base`, and that those have the effect of a declaration. */
 
+import { omit } from "es-toolkit";
 import { expect, test } from "vitest";
 
 import { getVariantSteps } from "#checker/core/variant-steps/loaded-module.ts";
@@ -34,7 +35,7 @@ function listTicks(body: string, fields = "") {
   );
   const { initial, rules } = createUnreducedCluster(buildModel(variant, { scenario: "bootstrap" }));
   const node = {
-    ...initial[0].localStates[0]!.node,
+    ...omit(initial[0].localStates[0]!.node, ["maxTimeout", "undrawn"]),
     timeout: rules.electionTick,
     timeoutOpen: false,
   };
@@ -78,6 +79,28 @@ test("a step may repeat a declared rule, or the default", () => {
   const body = 'return base(node, input, { ...rules, restartTicks: "none", fsync: "instant" });';
   for (const tick of listTicks(body, 'rules: { restartTicks: "none" },'))
     expect(tick).not.toThrow();
+});
+
+const slowly = "{ ...rules, electionTick: 2 * rules.electionTick }";
+
+test("a step cannot lengthen its election timeouts with electionTick alone", () => {
+  for (const tick of listTicks(`return base(node, input, ${slowly});`))
+    expect(tick).toThrow(/electionTick changes no election timeout/);
+});
+
+test.for([
+  [
+    "together with its timeouts",
+    `return base(node, { ...input, draws: input.draws.map((draw) => 2 * draw) }, ${slowly});`,
+    "init: (node) => ({ timeout: 2 * node.timeout }),",
+  ],
+  [
+    "for a lease and CheckQuorum",
+    `return base(node, input, input.kind === "deliver" || node.role === "leader" ? ${slowly} : rules);`,
+    "",
+  ],
+])("a step may pass electionTick %s", ([, body, fields]) => {
+  for (const tick of listTicks(body!, fields)) expect(tick).not.toThrow();
 });
 
 test("a step cannot propose a membership change that its module lacks", () => {

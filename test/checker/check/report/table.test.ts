@@ -308,7 +308,8 @@ test("a plain check is recommended once for each change, and never for a release
   expect(recommendPlainCheck(rows)).toBe(
     'This was one scenario. For the whole suite, run "quorate check" on the file of mine or yours, without options.',
   );
-  expect(recommendPlainCheck([buildRow("etcd-3.4", [])])).toBeNull();
+  for (const builtIn of ["etcd-3.4", "mutant:vote-not-kept-over-restart"])
+    expect(recommendPlainCheck([buildRow(builtIn, [])])).toBeNull();
 });
 
 test.for<[string, number, Result[]]>([
