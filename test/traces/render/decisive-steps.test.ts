@@ -84,3 +84,41 @@ test("a message has its own term, even if its receiver campaigns in the same ste
     "mn-1's reply of term 152 deposes sn-2, which campaigns in term 153.",
   );
 });
+
+slowTest(
+  "a cycle has a row for the rejection that only resets the leader's next index",
+  async () => {
+    const options = {
+      scenario: findCase("conflicting-tail.json"),
+      properties: ["EventuallyCaughtUp"],
+    };
+    const trace = (await runPlan(planFor(findCase("hidden-step"), options))).culprit!.trace!;
+    const cycle = withEvents(trace).events.filter(({ repeats }) => repeats);
+    const shown = cycle.flatMap(({ steps }) => steps);
+    const resets = trace.steps.flatMap(({ action, changes }, i) => {
+      const isRejection = action.kind === "deliver" && action.message.reject;
+      const movesNext = Object.values(changes.members).some((member) => "progress" in member);
+      return isRejection && movesNext && i + 1 >= shown[0]! ? [i + 1] : [];
+    });
+    expect(resets.length).toBeGreaterThan(1);
+    expect(shown).toEqual(expect.arrayContaining(resets));
+  },
+);
+
+slowTest("a member that wins and resigns in one step does not lose", async () => {
+  const options = {
+    scenario: findCase("leader-down.json"),
+    properties: ["EventuallyStableLeader"],
+  };
+  const trace = (await runPlan(planFor(findCase("wins-and-resigns"), options))).culprit!.trace!;
+  const text = withEvents(trace)
+    .events.map((event) => event.text)
+    .join("\n");
+  expect(text).toContain("stops campaigning");
+  expect(text).not.toContain("loses");
+});
+
+extendedTest("shrinking lowers a huge initial term", async () => {
+  const row = await runPlan(planFor(findCase("copycat-ca918d5"), { quick: true }));
+  expect(stateAnswer(row)).toMatch(/term 1\b/);
+});

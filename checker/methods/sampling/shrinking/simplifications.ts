@@ -89,7 +89,11 @@ const involves = (action: ScheduleAction, id: NodeId): boolean =>
 
 function listSimplerStarts({ runner }: Candidate, plain: Scenario): Change[] {
   const { setup } = runner.start;
-  return [...listPlainerSettings(setup.scenario, plain), ...listSmallerNumbers(setup.scenario)]
+  return [
+    ...listPlainerSettings(setup.scenario, plain),
+    ...listLowerTerms(setup.scenario, plain),
+    ...listSmallerIndexes(setup.scenario),
+  ]
     .map((scenario) => keepRemovedRunning({ ...setup, scenario }).scenario)
     .filter((scenario) => !isJsonEqual(scenario, setup.scenario))
     .map((scenario) => ({ runner: withStart(runner, scenario) }));
@@ -112,30 +116,52 @@ function listPlainerSettings(scenario: Scenario, plain: Scenario): Scenario[] {
   ];
 }
 
-/** Lowers the term or the indexes of the initial logs. All members of a drawn start have one term. */
-function listSmallerNumbers(scenario: Scenario): Scenario[] {
+/** A bug may need some earlier terms, but seldom more than these. */
+const lowTerms = [1, 2, 3];
+
+/** Lowers the initial term. All members of a drawn start have one term, which is also that of their entries. */
+function listLowerTerms(scenario: Scenario, plain: Scenario): Scenario[] {
+  const { cluster } = scenario;
+  // A term below the plain one would be raised to that again, and shrinking would never end.
+  if (cluster === undefined)
+    return lowTerms
+      .filter((term) => plain.term < term && term < scenario.term)
+      .map((term) => ({ ...scenario, term }));
+
+  return lowTerms
+    .filter((term) => term < cluster[0]!.term)
+    .map((term) => ({
+      ...scenario,
+      cluster: cluster.map(({ log, ...member }) => ({
+        ...member,
+        term,
+        log: log.map(({ last }) => ({ term, last })),
+      })),
+    }));
+}
+
+/** Lowers the indexes of the initial logs. */
+function listSmallerIndexes(scenario: Scenario): Scenario[] {
   const { cluster } = scenario;
   if (cluster === undefined) return [];
-  const renumber = (toIndex: (index: number) => number, term = cluster[0]!.term): Scenario => ({
+  const renumber = (toIndex: (index: number) => number): Scenario => ({
     ...scenario,
     cluster: cluster.map(({ commit, compacted = 0, log, ...member }) => ({
       ...member,
-      term,
       commit: toIndex(commit),
       compacted: toIndex(compacted),
-      log: log.map(({ last }) => ({ term, last: toIndex(last) })),
+      log: log.map(({ term, last }) => ({ term, last: toIndex(last) })),
     })),
   });
   const indexes = uniq([0, ...cluster.flatMap(({ commit, compacted = 0 }) => [commit, compacted])]);
   indexes.sort((a, b) => a - b);
   const lowestPositive = indexes[1] ?? 1;
 
-  const inFirstTerm = renumber((index) => index, 1);
   // The indexes 0, 100 and 108 become 0, 1 and 2; then 0, 1 and 9; and then 0, 50 and 54.
   const withoutGaps = renumber((index) => indexes.indexOf(index));
   const shifted = renumber((index) => Math.max(0, index - lowestPositive + 1));
   const halved = renumber((index) => Math.ceil(index / 2));
-  return [inFirstTerm, withoutGaps, shifted, halved];
+  return [withoutGaps, shifted, halved];
 }
 
 // Shorter timeouts
