@@ -18,7 +18,7 @@ import {
 } from "#checker/core/findings/reasons.ts";
 import type { MethodKind } from "#checker/core/findings/search-statistics.ts";
 import { toPlainLine } from "#traces/util/format.ts";
-import { hasSkippedPremise, type Policy } from "./policy.ts";
+import { givesUpAfter, hasSkippedPremise, type Policy } from "./policy.ts";
 import { formatLocations, type Decision, type Statement } from "./result.ts";
 import type { Task } from "./task.ts";
 
@@ -102,6 +102,7 @@ function describeCoverageGap({ isObject, unreached, missesChange }: MeasuredRun)
  *     a violation is suspected                    unknown
  *     another violation has ended the task        not checked
  *     time or memory has run out                  unknown
+ *     a smaller search takes its place            none found (see `givesUpAfter`)
  *     the search was blind to something           unknown (see `allowsPass`)
  *     the task must decide                        unknown
  *     otherwise                                   none found, or "not checked" after a failed proof
@@ -135,6 +136,8 @@ export function decideVerdict(
   // Only a limit on states is the same on every machine. Any other must not turn a FAIL into a PASS.
   if (isResourceLimit(stopReason)) return afterLimit(stopReason);
   if (run === undefined) return { verdict: "unknown", reason: "no method can decide it here" };
+  if (givesUpAfter(task, run))
+    return { verdict: "none found", reason: "it is too large for a quick check" };
   return decideIncomplete(task, finding, run);
 }
 

@@ -1,6 +1,12 @@
 /** Says how much depends on a task, and when it stops. suite.ts gives each task its policy. */
 
-import { isViolated, type Finding } from "#checker/core/findings/finding.ts";
+import {
+  isSuspected,
+  isViolated,
+  listReasons,
+  type Finding,
+} from "#checker/core/findings/finding.ts";
+import type { MethodRun } from "#checker/core/findings/method.ts";
 import type { Reason } from "#checker/core/findings/reasons.ts";
 import { findPremise, isRefutedBy } from "#checker/core/properties/implications.ts";
 import type { Property } from "#checker/core/properties/properties.ts";
@@ -22,6 +28,10 @@ export interface Policy {
   readonly onlyRefutes?: true;
   /** Makes it a *fallback*, which is left out if the proof with this id succeeds. That must precede it. */
   readonly unlessProved?: string;
+  /** If an exhaustive search is too large, it gives up even if it must decide, and tries no slower method. */
+  readonly givesUpAtSize?: true;
+  /** It takes the place of such a task for the same properties, and runs only if that has given up. */
+  readonly ifOutgrown?: true;
   /** It is a proof that was not asked for, and runs only to spare its fallbacks. Its results are dropped. */
   readonly onlySpares?: true;
 }
@@ -41,6 +51,16 @@ export const policies = {
   /** Advice about a change that has passed. */
   advice:   { mustDecide: false, affectsAnswer: false, endsAt: "anyViolation" },
 } as const satisfies Record<string, Policy>;
+
+/** Tests whether a task gives up after a run. If the run has raised a suspicion, a later method may confirm it. */
+export function givesUpAfter(policy: Policy, { kind, findings }: MethodRun): boolean {
+  if (!policy.givesUpAtSize || kind !== "exhaustive" || findings.some(isSuspected)) return false;
+  return findings.flatMap(listReasons).some(isTooLarge);
+}
+
+/** A long lag shows as too many states, or as too many appends in one channel. */
+const isTooLarge = (reason: Reason): boolean =>
+  reason.kind === "capacity" || (reason.kind === "searchStopped" && reason.limit === "states");
 
 /** Tests whether the result of an earlier task makes a task pointless. */
 export const isEndedBy = (policy: Policy, result: Result): boolean =>

@@ -40,6 +40,8 @@ interface Strategy {
   readonly methods?: readonly Method[];
   /** Tests whether a finding ends the check, although properties may still be undecided. */
   readonly isFinal?: (finding: Finding) => boolean;
+  /** Tests whether the remaining methods are left out after a run. What is undecided then stays so. */
+  readonly isLastRun?: (run: MethodRun) => boolean;
   /** Receives all that is known while the check goes on, in case it never returns. */
   readonly onDecided?: (soFar: CheckedModel) => void;
 }
@@ -55,7 +57,7 @@ export interface CheckedModel {
 export async function checkModel(
   problem: Problem,
   givenLimits = new Limits(),
-  { methods = exhaustiveSearches, isFinal = () => false, onDecided }: Strategy = {},
+  { methods = exhaustiveSearches, isFinal = () => false, isLastRun, onDecided }: Strategy = {},
 ): Promise<CheckedModel> {
   const runs: MethodRun[] = [];
   // A final finding also ends the search that has announced it.
@@ -73,8 +75,9 @@ export async function checkModel(
     const open = listOpenProperties(problem, method, runs);
     for (const properties of groupToMap(open, (each) => method.nameGroup?.(each)).values()) {
       const part = { ...problem, properties, proved: listProved(problem, runs) };
-      record(await runMethod(method, part, limits, record));
-      if (isOver) return conclude();
+      const run = await runMethod(method, part, limits, record);
+      record(run);
+      if (isOver || isLastRun?.(run)) return conclude();
     }
   }
   return conclude();

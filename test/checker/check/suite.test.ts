@@ -47,13 +47,32 @@ const design = defineModule({
   invariants: [claim],
 });
 
+/** Undoes the one way in which a quick check is not the beginning of the full one. */
+const withWholeRejoin = (tasks: readonly Task[]): Task[] =>
+  tasks
+    .filter(({ ifOutgrown }) => !ifOutgrown)
+    .map((task) => (task.givesUpAtSize ? { ...task, maxStates: 1_000_000 } : task));
+
+test("only a quick check may give up rejoin, and it then asks the same with a short lag", () => {
+  expect(planFor(design).tasks.filter((task) => task.givesUpAtSize ?? task.ifOutgrown)).toEqual([]);
+
+  const { tasks } = planFor(design, { quick: true });
+  const long = tasks.filter(({ givesUpAtSize }) => givesUpAtSize);
+  const short = tasks.filter(({ ifOutgrown }) => ifOutgrown);
+  expect(long.map(({ search }) => search.id)).toEqual(["rejoin", "rejoin"]);
+  expect(short.map(({ properties }) => properties)).toEqual(
+    long.map(({ properties }) => properties),
+  );
+  for (const task of short) expect(task).toMatchObject({ mustDecide: true, maxStates: 1_000_000 });
+});
+
 // A search that is lost or shrinks lets some bug pass, which only a run of the whole corpus would show.
 test.for([
   ["release", "etcd-3.6"],
   ["module", design],
 ] as const)("the suite of a %s is as reviewed", async ([name, variant]) => {
   const { tasks } = planFor(variant);
-  const quick = name === "module" ? planFor(variant, { quick: true }).tasks : [];
+  const quick = name === "module" ? withWholeRejoin(planFor(variant, { quick: true }).tasks) : [];
   expect(tasks.slice(0, quick.length).map(describeTask)).toEqual(quick.map(describeTask));
 
   const lines = tasks.map((task, i) => (i < quick.length ? "[quick] " : "") + describeTask(task));

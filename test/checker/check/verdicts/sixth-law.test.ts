@@ -98,8 +98,11 @@ test("another size or timer keeps every search, and every search that must decid
 });
 
 test("a quick check keeps every search in a larger cluster too", () => {
-  const listQuick = (members: number) =>
-    listSearched(planFor(defineModule(), { quick: true, members }));
+  // A search that only takes the place of rejoin asks nothing more than that.
+  const listQuick = (members: number) => {
+    const { tasks } = planFor(defineModule(), { quick: true, members });
+    return listSearched({ tasks: tasks.filter(({ ifOutgrown }) => !ifOutgrown) });
+  };
   expect(difference(listQuick(3), listQuick(5))).toEqual([]);
 });
 
