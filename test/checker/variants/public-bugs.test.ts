@@ -6,7 +6,7 @@ import { createCluster } from "#checker/api.ts";
 import { findCase } from "#test/support/corpus.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
 import { extendedTest, slowTest } from "#test/support/suite.ts";
-import { checkPart } from "./designs.support.ts";
+import { checkPart, formatScreen } from "./designs.support.ts";
 
 extendedTest.for([
   ["nebula-2193", "random-faults"],
@@ -24,6 +24,34 @@ extendedTest.for([
 extendedTest("a second change cures the livelock of raft-rs-420", async (context) => {
   const part = { row: "generated-starts", seed: getTestSeed(context) };
   expect((await checkPart(findCase("raft-rs-420-411"), part)).found).toBe("pass");
+});
+
+extendedTest.for([
+  ["copycat-ca918d5", /ElectionSafety|LogMatching/],
+  ["rethinkdb-688c1f3", /EventuallyCommitted|EventuallyRecovers/],
+  ["jraft-606", /EventuallyRecovers/],
+  ["canonical-806f1a4", /EventuallyStableLeader/],
+] as const)("%s fails the quick check", async ([name, property]) => {
+  const { verdict, culprit } = await checkPart(findCase(name), { quick: true });
+  expect([verdict, culprit!.property]).toEqual(["fail", expect.stringMatching(property)]);
+});
+
+extendedTest.for(["jraft-606-fix", "canonical-806f1a4-fix"])(
+  "%s passes the quick check",
+  async (name) => {
+    expect((await checkPart(findCase(name), { quick: true })).verdict).toBe("pass");
+  },
+);
+
+extendedTest("ra-6d9d5d4 fails the full check, without a hint about a lease", async () => {
+  const row = await checkPart(findCase("ra-6d9d5d4"), {});
+  expect([row.verdict, row.culprit!.property]).toEqual(["fail", "LinearizableReads"]);
+  expect(formatScreen(row)).not.toMatch(/\blease/);
+});
+
+extendedTest("camunda-30727 fails in a rollout", async () => {
+  const part = { from: findCase("camunda-30727-old"), quick: true };
+  expect((await checkPart(findCase("camunda-30727"), part)).verdict).toBe("fail");
 });
 
 // The suite misses the next two, because their harm heals by itself.
