@@ -4,11 +4,13 @@ import { expect, test } from "vitest";
 
 import {
   andThen,
+  appendEntries,
   appliedMembership,
   campaign,
   commitTo,
   deliverToSelf,
   createCluster as openCluster,
+  entriesAfter,
   ignore,
   isMessage,
   lastEntry,
@@ -18,6 +20,7 @@ import {
   stepDown,
   termAt,
   truncateLog,
+  updateProgress,
   type VariantStepResult,
 } from "#checker/api.ts";
 import { resolveVariant } from "#checker/options/setup.ts";
@@ -174,4 +177,33 @@ test("a module in TypeScript may import all helpers under one name", () => {
     "namespace-import.ts",
   );
   expect(resolveVariant(file).description).toContain("function");
+});
+
+const run = (term: number, last: number) => ({ term, last });
+const compacted = { log: { base: run(1, 2), runs: [run(1, 4), run(2, 6)] } };
+
+test("entriesAfter returns the runs after an index, unless they are compacted", () => {
+  expect(entriesAfter(compacted, 2)).toStrictEqual([run(1, 4), run(2, 6)]);
+  expect(entriesAfter(compacted, 4)).toStrictEqual([run(2, 6)]);
+  expect(entriesAfter(compacted, 6)).toStrictEqual([]);
+  expect(() => entriesAfter(compacted, 1)).toThrow(/not before the last compacted entry/);
+});
+
+test("appendEntries drops entries only from a conflict on, and leaves no gap", () => {
+  const append = (index: number, ...entries: ReturnType<typeof run>[]) =>
+    appendEntries(compacted, index, entries).runs;
+  expect(append(2, run(1, 3))).toStrictEqual(compacted.log.runs);
+  expect(append(4)).toStrictEqual(compacted.log.runs);
+  expect(append(6, run(2, 7))).toStrictEqual([run(1, 4), run(2, 7)]);
+  expect(append(2, run(1, 3), run(3, 4))).toStrictEqual([run(1, 3), run(3, 4)]);
+  for (const index of [1, 7]) expect(() => append(index, run(3, 9))).toThrow(/entry in the log/);
+});
+
+test("updateProgress changes one member, and refuses an unknown member or field", () => {
+  const result = ignore(findMember("etcd-3.6", "leader").node);
+  const [first, ...others] = result.node.progress;
+  const { progress } = updateProgress(result, first!.id, { next: 99 }).node;
+  expect(progress).toStrictEqual([{ ...first, next: 99 }, ...others]);
+  expect(() => updateProgress(result, 9, {})).toThrow(/member in node.progress/);
+  expect(() => updateProgress(result, 1, { nextIndex: 1 } as never)).toThrow(/"nextIndex"/);
 });
