@@ -7,8 +7,6 @@
  *
  * A search may never take the step that sets a timeout, so we read the module's code. That does not show a
  * computed name, or the helpers of an object that was passed to the API, so we also watch its steps.
- *
- * This file also refuses the opposite mistake: a module that means to choose its timeouts, but sets none.
  */
 
 import type { AnyNode } from "acorn";
@@ -17,9 +15,7 @@ import { attempt } from "es-toolkit";
 
 import type { StepFunctionCall } from "#checker/core/variant-steps/step-call.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import { refuseCall } from "./helper-calls.ts";
 import { isNamed, parseCode, parseFunction } from "./syntax.ts";
-import type { CompleteModule, ModuleStep } from "./types.ts";
 
 /** Throws a `UsageError` as soon as a module sets a timeout, although its `init` has returned none. */
 export class FirstTimeoutGuard {
@@ -51,32 +47,6 @@ export class FirstTimeoutGuard {
       "  init: (node) => ({ timeout: 2 * node.timeout }),",
     );
   }
-}
-
-/**
- * Returns a module's step, with a `base` that refuses another `electionTick` where it would do nothing.
- *
- * The timeouts come from `input.draws`. So a step that only passes three times the `electionTick` still campaigns
- * as early as before, and would get the recovery time of its base. The value does set the length of a lease and the
- * period of CheckQuorum, so it is refused only for the tick of a member that does not lead.
- *
- * @param code - A bundled file, or the text of a step function.
- */
-export function guardElectionTick({ step, init }: CompleteModule, code: string): ModuleStep {
-  if (writesTimeouts(code) || (init !== undefined && writesTimeouts(String(init)))) return step;
-
-  return (node, input, rules, base) => {
-    if (input.kind !== "tick" || node.role === "leader") return step(node, input, rules, base);
-
-    return step(node, input, rules, (givenNode, given, givenRules) => {
-      const result = base(givenNode, given, givenRules);
-      if (given.kind === "tick" && givenRules.electionTick !== rules.electionTick)
-        refuseCall(
-          "passing another electionTick changes no election timeout. Use --election-tick, or also change input.draws. For a lease or CheckQuorum, pass it only with a message or a leader's tick. It was passed with a follower's or a candidate's tick",
-        );
-      return result;
-    });
-  };
 }
 
 /** etcd either keeps its timeout, or takes a draw as it is. */

@@ -81,26 +81,9 @@ test("a step may repeat a declared rule, or the default", () => {
     expect(tick).not.toThrow();
 });
 
-const slowly = "{ ...rules, electionTick: 2 * rules.electionTick }";
-
-test("a step cannot lengthen its election timeouts with electionTick alone", () => {
-  for (const tick of listTicks(`return base(node, input, ${slowly});`))
-    expect(tick).toThrow(/electionTick changes no election timeout/);
-});
-
-test.for([
-  [
-    "together with its timeouts",
-    `return base(node, { ...input, draws: input.draws.map((draw) => 2 * draw) }, ${slowly});`,
-    "init: (node) => ({ timeout: 2 * node.timeout }),",
-  ],
-  [
-    "for a lease and CheckQuorum",
-    `return base(node, input, input.kind === "deliver" || node.role === "leader" ? ${slowly} : rules);`,
-    "",
-  ],
-])("a step may pass electionTick %s", ([, body, fields]) => {
-  for (const tick of listTicks(body!, fields)) expect(tick).not.toThrow();
+test("a step may pass a longer electionTick with every input, for its lease", () => {
+  const body = "return base(node, input, { ...rules, electionTick: 2 * rules.electionTick });";
+  for (const tick of listTicks(body)) expect(tick).not.toThrow();
 });
 
 test("a step cannot propose a membership change that its module lacks", () => {
