@@ -17,6 +17,7 @@ import {
   type Reason,
 } from "#checker/core/findings/reasons.ts";
 import type { MethodKind } from "#checker/core/findings/search-statistics.ts";
+import { findPremise, isRefutedBy } from "#checker/core/properties/implications.ts";
 import { toPlainLine } from "#traces/util/format.ts";
 import { givesUpAfter, hasSkippedPremise, type Policy } from "./policy.ts";
 import { formatLocations, type Decision, type Statement } from "./result.ts";
@@ -46,11 +47,15 @@ export function isReported(task: Task, { finding, suspicion }: Conclusion): bool
 }
 
 /**
- * Tests whether a worst case is unbounded, or seems to be, in a task that skips EventuallyStableLeader. That is
- * the livelock which the user has left out.
+ * Tests whether a property fails, or seems to, by the livelock that the user has left out with `--skip`. That is
+ * so if a worst case is unbounded. A write that is lost under a leader that lasts has another cause.
  */
-export const failsBySkippedPremise = (task: Task, { finding, suspicion }: Conclusion): boolean =>
-  hasSkippedPremise(task, finding.property) && (isViolated(finding) || suspicion !== undefined);
+export function failsBySkippedPremise(task: Task, { finding, suspicion }: Conclusion): boolean {
+  const { property } = finding;
+  if (!hasSkippedPremise(task, property)) return false;
+  if (!isViolated(finding)) return suspicion !== undefined;
+  return isRefutedBy(property, { property: findPremise(property)!, trace: finding.trace });
+}
 
 export const afterSkippedLivelock: Decision = {
   verdict: "not checked",
