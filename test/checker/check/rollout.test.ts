@@ -557,3 +557,10 @@ extendedTest(
     expect([replayWith(to), replayWith(to, from)]).toEqual([2, 0]);
   },
 );
+
+extendedTest("camunda-30727 fails the quick check of its rollout", async () => {
+  const { verdict, culprit } = await runPlan(
+    plan("camunda-30727", "camunda-30727-old", { quick: true }),
+  );
+  expect([verdict, culprit!.property]).toEqual(["fail", "EventuallyRecovers"]);
+});

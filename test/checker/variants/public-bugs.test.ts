@@ -49,11 +49,6 @@ extendedTest("ra-6d9d5d4 fails the full check, without a hint about a lease", as
   expect(formatScreen(row)).not.toMatch(/\blease/);
 });
 
-extendedTest("camunda-30727 fails in a rollout", async () => {
-  const part = { from: findCase("camunda-30727-old"), quick: true };
-  expect((await checkPart(findCase("camunda-30727"), part)).verdict).toBe("fail");
-});
-
 // The suite misses the next two, because their harm heals by itself.
 
 slowTest("the leader of etcd-5879 resigns although its quorum answers", async () => {
