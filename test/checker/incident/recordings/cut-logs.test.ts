@@ -5,6 +5,8 @@ import { expect, test } from "vitest";
 import { validateLogs } from "#checker/incident/invariants/validate.ts";
 import { listCauses } from "#checker/incident/wording/explanation.ts";
 import { explainLogs, findSituation } from "#test/checker/incident/helpers.ts";
+import { readCorpus } from "#test/tools/incidents/corpus.ts";
+import { scoreInput } from "#test/tools/incidents/score.ts";
 import { readLogs } from "#traces/logs/parse/read-logs.ts";
 
 const validateSituation = async (name: string) => validateLogs(await readLogs(findSituation(name)));
@@ -38,4 +40,13 @@ test("closed connections explain a silence, even if a slow follower times out la
   const causes = listCauses(await explainLogs(findSituation("kill-and-slow-follower")));
   expect(causes[0]!.text).toMatch(/^m1 closed or refused connections from m2 and m3/);
   expect(causes.map(({ text }) => text).join(" ")).not.toContain("do not show");
+});
+
+test("a founder does not stay the sole voter because grep has dropped the additions", async () => {
+  const recording = readCorpus().find(({ name }) => name === "kubeadm-3.6")!;
+  const grep = (text: string) => text.split("\n").filter((line) => line.includes("term"));
+  const logs = recording.logs
+    .filter(({ name }) => name !== "m2.log")
+    .map(({ name, text }) => ({ name, text: `${grep(text).join("\n")}\n` }));
+  expect(await scoreInput(recording, { kind: "cut", label: "grep term", logs })).toEqual([]);
 });
