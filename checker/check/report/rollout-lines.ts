@@ -208,7 +208,11 @@ function describeHalfway(results: Results, row: Row): Paragraph[] {
 
 function describeHealthyMixtures(searched: Results, row: Row): string {
   const names = nameProperties(searched);
-  const claim = names === "StepDowns:0" ? "keeps its leader" : `satisfies ${names}`;
+  // A module may hand over by itself, which is no step-down.
+  const keeps = runsModule(row.question.variant)
+    ? "keeps its leader, apart from handovers,"
+    : "keeps its leader";
+  const claim = names === "StepDowns:0" ? keeps : `satisfies ${names}`;
   return compact([
     `Each mixture that the search reaches ${claim} unless something fails.`,
     `To reach them, it restarts ${describeRestarted(searched[0]!)}, and may transfer the leadership once.`,
@@ -236,12 +240,17 @@ function describeDefaultTimeout(searched: Results, row: Row): string {
 }
 
 function describeWrites(searched: Results): string {
-  const isWide = searched.some((each) => isFrom(each, rolloutIds.anyWrite));
-  const where = isWide ? "a healthy mixture" : "a healthy mixture with one new member";
-  const extent = searched.some(({ hasReachedSize }) => hasReachedSize)
-    ? ", but did not finish"
-    : "";
-  return `A short search found no write that ${where} fails to commit${extent}.`;
+  const search = `A short search with a timeout of ${formatTimeouts(searched)}`;
+  const finished = searched.filter(({ hasReachedSize }) => !hasReachedSize);
+  // It lists the mixtures first, and may reach its size before the cluster has settled in any of them.
+  if (finished.length === 0)
+    return `${search} did not finish, so it may not have tried a write in any healthy mixture.`;
+
+  const isWide = (each: Result) => isFrom(each, rolloutIds.anyWrite);
+  if (finished.some(isWide))
+    return `${search} found no write that a healthy mixture fails to commit.`;
+  const rest = searched.some(isWide) ? " The search with more new members did not finish." : "";
+  return `${search} found no write that a healthy mixture with one new member fails to commit.${rest}`;
 }
 
 function describeAfterwards(results: Results, { question }: Row): Paragraph[] {

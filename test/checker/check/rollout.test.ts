@@ -154,7 +154,7 @@ test("the screen of a PASS answers the operator's questions", async () => {
 
       Data        No committed write was lost in 4,000 random steps with faults and 3 to 5 members, which avoid etcd's known bugs. Formats of data are not checked.
       Restarts    With the leader last, the whole rollout costs at most 1 election. Before each restart, wait until all members have the leader's log and have just heard from it. This covers every interleaving with 3 members, an election timeout of 5 ticks, instant messages and no client writes. In any order, with the same waits and bounds, the whole rollout costs at most 6 elections.
-      Halfway     Each mixture that the search reaches keeps its leader unless something fails. To reach them, it restarts any one member and then perhaps a follower, and may transfer the leadership once. A crash or an early timeout can lead to other mixtures. This covers every interleaving with 3 members, an election timeout of 5 ticks, instant messages and no client writes. The mixtures also keep their leader with etcd's default timeout of 10 ticks. A short search found no write that a healthy mixture fails to commit. Livelocks after a fault are not checked, because etcd-3.4 does not have PreVote. Recovery was possible in every state tried, but its time is not checked.
+      Halfway     Each mixture that the search reaches keeps its leader unless something fails. To reach them, it restarts any one member and then perhaps a follower, and may transfer the leadership once. A crash or an early timeout can lead to other mixtures. This covers every interleaving with 3 members, an election timeout of 5 ticks, instant messages and no client writes. The mixtures also keep their leader with etcd's default timeout of 10 ticks. A short search with a timeout of 5 ticks found no write that a healthy mixture fails to commit. Livelocks after a fault are not checked, because etcd-3.4 does not have PreVote. Recovery was possible in every state tried, but its time is not checked.
       Afterwards  The plain check of etcd-3.4+prevote finds no violation.
 
     Checked  40,000 states and steps in 1 ms. --verbose lists all bounds."
@@ -165,6 +165,7 @@ test("a quick check claims nothing about other orders, and says where a module's
   const screen = await showScreen({ quick: true }, undefined, "gated-prevote");
   expect(screen).toMatch(/Restarts .* Only one initial leader was tried\. Other orders are not/);
   expect(screen).toMatch(/Halfway .* Only one initial leader .* with one new member fails to/);
+  expect(screen).toContain("keeps its leader, apart from handovers, unless something fails");
   expect(screen).not.toContain("10 ticks");
   expect(screen).toMatch(/Afterwards .* It begins from init/);
 });
@@ -185,16 +186,18 @@ test("a search of any order that does not finish gives only a lower bound", asyn
 
 test.for([
   ["default-timeout", /The search with etcd's default timeout of 10 ticks did not finish/],
-  ["any-write", /no write that a healthy mixture fails to commit, but did not finish/],
+  ["any-write", /one new member fails to commit\. The search with more new members did not finish/],
+  ["-write", /did not finish, so it may not have tried a write in any healthy mixture/],
 ] as const)("the screen says if the search %s did not finish", async ([id, sentence]) => {
   const partial = { verdict: "none found", hasReachedSize: true } as const;
-  const screen = await showScreen({}, ({ search }) => search.id.startsWith(id) && partial);
+  const screen = await showScreen({}, ({ search }) => search.id.includes(id) && partial);
   expect(screen).toMatch(/^PASS/);
   expect(screen).toMatch(sentence);
 });
 
 test("the screen names the user's timeout, and as many restarts as the search has", async () => {
   const screen = await showScreen({ electionTick: 7, members: 5 });
+  expect(screen).toContain("A short search with a timeout of 7 ticks");
   expect(screen).toMatch(/Restarts .* 5 members, an election timeout of 7 ticks/);
   expect(screen).toMatch(/Halfway .* up to 3 followers.* an election timeout of 7 ticks/);
 });
@@ -381,6 +384,12 @@ extendedTest.for([
 ] as const)("the correct %s passes the searches with faults from %s", async ([to, from]) => {
   const searches = selectTasks(plan(to, from, { quick: true }), "randomFaults", "everydayFault");
   expect((await runPlan({ ...searches, assessesCoverage: false })).verdict).toBe("pass");
+});
+
+slowTest("a follower may drop a write although the other variant declares messages", async () => {
+  const search = selectTasks(plan("notes-drop", "tags-beats", { quick: true }), "member-down");
+  const { byProperty } = await runPlan({ ...search, assessesCoverage: false });
+  expect(byProperty["EventuallyCommitted"]!.verdict).toBe("holds");
 });
 
 slowTest("a livelock that needs one of two survivors to be new is found", async () => {
