@@ -4,6 +4,9 @@
  *
  * To take only a few seconds for each module, the searches of mixtures are cut short. With QUORATE_EFFORT=100,
  * they have the sizes of a quick check. The plain check of each module has tests of its own.
+ *
+ * At those sizes, four modules are UNKNOWN. asks-to-lead, prefers-second and hashicorp-494 reach the limit on
+ * states. The quorum of commit-all needs every member, so none can be restarted.
  */
 
 import { writeFileSync } from "node:fs";
@@ -35,9 +38,6 @@ const correctModules = [
   "tikv-7747-fix.mjs",
 ];
 
-/** The modules that are UNKNOWN for another reason than the size of a search. */
-const undecided: Partial<Record<string, RegExp>> = {};
-
 extendedTest.for(correctModules)(
   "%s does not fail over a copy of itself",
   async (name, context) => {
@@ -48,7 +48,7 @@ extendedTest.for(correctModules)(
         .map(({ property, search, reason }) => `${property} ${search.where}: ${reason}`);
 
     expect(listReasons("violated")).toEqual([]);
-    expect(listReasons("unknown").join("\n")).toMatch(undecided[name] ?? /^$/);
+    expect(listReasons("unknown")).toEqual([]);
   },
 );
 
