@@ -9,9 +9,10 @@
  */
 
 import type { ParsedRaftLine } from "#traces/format/raft-lines.ts";
+import type { LogLine } from "#traces/logs/history/history.ts";
 import type { LogRecord } from "#traces/logs/parse/record.ts";
 
-const unreadRaftKinds: ReadonlySet<ParsedRaftLine["kind"]> = new Set([
+export const unreadRaftKinds: ReadonlySet<ParsedRaftLine["kind"]> = new Set([
   // Refused requests of clients
   "droppedProposal",
   "droppedProposalInTransfer",
@@ -58,7 +59,7 @@ const unreadRaftKinds: ReadonlySet<ParsedRaftLine["kind"]> = new Set([
 ]);
 
 /** Tests whether `validate` needs only the first and the last of many records like this one. */
-export function isUnreadByInvariants(record: LogRecord): boolean {
+export function isUnreadByInvariants(record: LogRecord | LogLine): boolean {
   if (record.source === "raft") return unreadRaftKinds.has(record.parsed.kind);
   return record.event.kind === "stalled" || "peer" in record.event;
 }
