@@ -23,7 +23,7 @@ export type VotersByLine = ReadonlyMap<RaftLogLine, readonly MemberId[]>;
 /** Returns the lists of voters in a member's log, in the order of their lines. */
 export function listLoggedVoters(member: MemberHistory): VotersByLine {
   const campaigns = readCampaigns(member);
-  const configurations = readConfigurations(member.raft, { hasCampaign: campaigns.size > 0 });
+  const configurations = readConfigurations(member.raft, campaigns);
 
   const lists = new Map<RaftLogLine, readonly MemberId[]>();
   for (const line of member.raft) {
@@ -61,10 +61,7 @@ function readCampaigns({ id, raft }: MemberHistory): VotersByLine {
 }
 
 /** Returns the voters of each configuration, except for the partial ones of a replay. */
-function readConfigurations(
-  raft: readonly RaftLogLine[],
-  { hasCampaign }: { readonly hasCampaign: boolean },
-): VotersByLine {
+function readConfigurations(raft: readonly RaftLogLine[], campaigns: VotersByLine): VotersByLine {
   const lists = new Map<RaftLogLine, readonly MemberId[]>();
   // The log may begin in the middle of a replay.
   let mayBeReplaying = true;
@@ -74,14 +71,23 @@ function readConfigurations(
     if (!("voters" in line.parsed.fields)) {
       mayBeReplaying = isStartupLine(line.parsed) || (mayBeReplaying && replayGoesOn(raft, i));
     } else if (mayBeReplaying) {
-      // The log may also end in one, so its last line is not trusted as the only list, or for one voter.
-      const isTrustedAtEnd = (hasCampaign || lists.size > 0) && voters.length > 1;
-      const isComplete = i === raft.length - 1 ? isTrustedAtEnd : endsReplay(raft, i);
+      // The log may also end in one, so its last line counts only if it lists as many voters as were known.
+      const isComplete =
+        i === raft.length - 1
+          ? voters.length > 1 && voters.length >= countLatestVoters(raft, lists, campaigns)
+          : endsReplay(raft, i);
       if (!isComplete) continue;
     }
     if (voters.length > 0) lists.set(line, voters);
   }
   return lists;
+}
+
+/** Returns the length of the latest list, or Infinity if there is none. */
+function countLatestVoters(raft: readonly RaftLogLine[], ...kinds: VotersByLine[]): number {
+  const lists = new Map(kinds.flatMap((each) => [...each]));
+  const latest = raft.findLast((line) => lists.has(line));
+  return latest === undefined ? Infinity : lists.get(latest)!.length;
 }
 
 /** Lists the voters that one line names. During a replay, those are not all. */

@@ -34,6 +34,17 @@ describe("outages", () => {
     ]);
   });
 
+  test("a log that ends while a start replays the membership does not shrink the cluster", async () => {
+    const replay = ["12297829382473034410", "12297829382473034410 13527612320720337851"].map(
+      (voters) => `$ switched to configuration voters=(${voters})`,
+    );
+    const { outages } = await explain(
+      [10, "a", refusedBy("b")],
+      [20, "b", [...start(2), ...replay]],
+    );
+    expect(outages).toEqual([]);
+  });
+
   test("a leader that was told to stop serves until its last line", async () => {
     const { outages } = await explain(
       [10, "a", stop],
