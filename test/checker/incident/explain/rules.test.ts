@@ -45,6 +45,18 @@ describe("outages", () => {
     expect(outages).toEqual([]);
   });
 
+  test("the deaths that are the cause are not repeated as warnings", async () => {
+    const { outages, warnings } = await explain(
+      [10, "b", refusedBy("a")],
+      [10, "c", refusedBy("a")],
+      [10.1, "c", refusedBy("b")],
+      ...["a", "b", "c"].map((member): Step => [30, member, start(2)]),
+      ...elect(31, "b", 3, "a", "c"),
+    );
+    expect(outages).toMatchObject([{ time: "10:00:10", cause: { kind: "noQuorum" } }]);
+    expect(warnings).toEqual([]);
+  });
+
   test("a leader that was told to stop serves until its last line", async () => {
     const { outages } = await explain(
       [10, "a", stop],
