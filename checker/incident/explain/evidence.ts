@@ -81,8 +81,9 @@ function findStartOfSilenceMs(outage: Outage, logs: Logs): number {
 }
 
 /**
- * Selects the stalls that can have cost a leader its office: its own, and those of its followers if they left
- * it no quorum. One slow follower of two is a bystander while the other runs.
+ * Selects the stalls that can have caused or prolonged an outage: the leader's, and those of followers if they left
+ * no quorum. One slow follower of two is a bystander while the other two members run. But once the leader is
+ * dead, no successor can be elected without it.
  */
 export function selectDecisiveStalls(
   stalls: readonly FactOf<"stalled">[],
@@ -90,9 +91,9 @@ export function selectDecisiveStalls(
   logs: Logs,
 ): readonly FactOf<"stalled">[] {
   const gone = selectAbsences(logs.absences, trigger.timeMs, trigger.timeMs);
-  const silent = [...stalls, ...gone].map(({ member }) => member);
-  const followers = silent.filter((member) => member !== formerLeader);
-  if (leaveNoQuorum(followers, trigger.timeMs, logs)) return stalls;
+  const ofFollowers = stalls.filter(({ member }) => member !== formerLeader);
+  const silent = [...ofFollowers, ...gone].map(({ member }) => member);
+  if (leaveNoQuorum(silent, trigger.timeMs, logs)) return stalls;
   return stalls.filter(({ member }) => member === formerLeader);
 }
 

@@ -349,6 +349,12 @@ test.for<[string, string, object, RegExp]>([
     /^Find out why a .* Enable PreVote/,
   ],
   [
+    "that of a follower without which a dead leader has no successor",
+    "10 a exited; 1500 c campaign 3; 3000 b stalled 2500 disk; 3500 c elected 3",
+    {},
+    /^Find out why b [^]*without PreVote\.$/,
+  ],
+  [
     "that of a bystander",
     `${disrupt}; 7000 b stalled 1000 disk; 7500 a elected 4`,
     {},
