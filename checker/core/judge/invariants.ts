@@ -1,14 +1,17 @@
 /** Runs the definitions of invariants over a concrete execution. This code also runs in a browser. */
 
+import { History } from "#checker/core/properties/history.ts";
+import {
+  formatInvariantFailure,
+  type InvariantFailure,
+} from "#checker/core/properties/invariant-failure.ts";
+import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
 import type { ObservableEnvironmentState } from "#model/cluster/environment.ts";
 import type { ObservableMemberState } from "#model/cluster/member.ts";
 import type { ClusterStep } from "#model/cluster/path.ts";
 import type { ClusterState, ClusterTransitionSystem } from "#model/cluster/system.ts";
 import type { Trace } from "#traces/format/documents.ts";
-import type { Party } from "#traces/format/party.ts";
-import { formatBreach, type Breach } from "#checker/core/properties/breach.ts";
-import { History } from "#checker/core/properties/history.ts";
-import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
+import type { InvolvedMember } from "#traces/format/involved-member.ts";
 
 type ObservedCluster = Pick<
   ClusterTransitionSystem,
@@ -18,7 +21,7 @@ type ObservedCluster = Pick<
 /** The first violation of an invariant. `claim.step` is 0 if the initial state violates it. */
 export interface Violation extends Pick<Trace, "claim" | "reason"> {
   readonly invariant: ClusterInvariant;
-  readonly parties: readonly Party[];
+  readonly involvedMembers: readonly InvolvedMember[];
 }
 
 /**
@@ -35,8 +38,8 @@ export function findViolations(
   function judgeMoment(step: number, moment: Moment): void {
     for (const invariant of invariants) {
       if (violations.some((known) => known.invariant === invariant)) continue;
-      const breach = findBreach(invariant, moment);
-      if (breach !== null) violations.push(describeViolation(cluster, invariant, step, breach));
+      const failure = findFailure(invariant, moment);
+      if (failure !== null) violations.push(describeViolation(cluster, invariant, step, failure));
     }
   }
 
@@ -98,10 +101,10 @@ function observeStep(
   };
 }
 
-function findBreach(
+function findFailure(
   { checkState, checkTransition, history: historyRule }: ClusterInvariant,
   { observed, membersBefore, history }: Moment,
-): Breach | string | null {
+): InvariantFailure | string | null {
   const inHistory = historyRule && history.violations.get(historyRule);
 
   // A rule for histories takes the place of `checkState`. But if the present state shows the same conflict,
@@ -124,16 +127,16 @@ function describeViolation(
   cluster: Pick<ClusterTransitionSystem, "members">,
   invariant: ClusterInvariant,
   step: number,
-  breach: Breach | string,
+  failure: InvariantFailure | string,
 ): Violation {
   const claim = { kind: "counterexample", property: invariant.name, step } as const;
   const members = new Set<string>();
-  const reason = formatBreach(breach, (id) => {
+  const reason = formatInvariantFailure(failure, (id) => {
     const { name } = cluster.members[id - 1]!;
     members.add(name);
     return name;
   });
-  const parties = typeof breach === "string" ? [] : breach.parties;
-  if (invariant.kind === "user") return { invariant, claim, reason, parties };
-  return { invariant, claim: { ...claim, members: [...members].sort() }, reason, parties };
+  const involvedMembers = typeof failure === "string" ? [] : failure.involvedMembers;
+  if (invariant.kind === "user") return { invariant, claim, reason, involvedMembers };
+  return { invariant, claim: { ...claim, members: [...members].sort() }, reason, involvedMembers };
 }

@@ -5,10 +5,10 @@
  */
 
 import type { ObservableMemberState } from "#model/cluster/member.ts";
-import type { Message } from "#model/raft/message.ts";
 import type { NodeId } from "#model/raft/ids.ts";
+import type { Message } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
-import type { Breach } from "./breach.ts";
+import type { InvariantFailure } from "./invariant-failure.ts";
 
 /** One member's step, as an invariant sees it. */
 export interface ObservedStep<State = ObservableMemberState> {
@@ -26,12 +26,12 @@ export interface HistoryRule<Fact extends object = object> {
   /** Lists the facts that a step establishes. */
   note(step: ObservedStep, past: readonly Fact[]): readonly Fact[];
   /** Describes how two facts violate the invariant, or returns null. */
-  conflict(earlier: Fact, later: Fact): Breach | null;
+  conflict(earlier: Fact, later: Fact): InvariantFailure | null;
   /** Tests whether a new fact makes an earlier one obsolete, which is then forgotten. */
   supersedes(later: Fact, earlier: Fact): boolean;
 }
 
-const noViolations: ReadonlyMap<HistoryRule, Breach> = new Map();
+const noViolations: ReadonlyMap<HistoryRule, InvariantFailure> = new Map();
 
 /** The facts that some rules have noted. It is immutable, so executions share their common past. */
 export class History {
@@ -79,8 +79,8 @@ export class History {
         for (const fact of rule.note(step, facts[i]!)) {
           const kept: object[] = [];
           for (const earlier of facts[i]!) {
-            const breach = rule.conflict(earlier, fact);
-            if (breach !== null) violations = new Map([[rule, breach], ...violations]);
+            const failure = rule.conflict(earlier, fact);
+            if (failure !== null) violations = new Map([[rule, failure], ...violations]);
             if (!rule.supersedes(fact, earlier)) kept.push(earlier);
           }
           kept.push(fact);

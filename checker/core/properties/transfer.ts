@@ -15,7 +15,7 @@
 import type { ObservableMemberState } from "#model/cluster/member.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
 import type { NodeId } from "#model/raft/ids.ts";
-import { phrase, type Breach } from "./breach.ts";
+import { phrase, type InvariantFailure } from "./invariant-failure.ts";
 import { lastEntryIndexOfLog, type ClusterInvariant } from "./invariants.ts";
 
 /** As in etcd, the ID 0 stands for no member. */
@@ -32,7 +32,10 @@ export const noTransferTimeoutOrStaleTarget: ClusterInvariant = {
   relevant: ({ localStates }) => localStates.some((each) => getTransfer(each).target !== noNode),
 };
 
-function findTimeout(before: ObservableMemberState, after: ObservableMemberState): Breach | null {
+function findTimeout(
+  before: ObservableMemberState,
+  after: ObservableMemberState,
+): InvariantFailure | null {
   const [old, now] = [getTransfer(before), getTransfer(after)];
   const staysLeader = after.role === "leader" && after.term === before.term;
   // A module may have any deadline. An operator may also cancel a transfer, but no time passes in that step.
@@ -41,11 +44,11 @@ function findTimeout(before: ObservableMemberState, after: ObservableMemberState
 
   return {
     reason: phrase`${after} gives up its transfer to ${{ id: old.target }} after a timeout`,
-    parties: [],
+    involvedMembers: [],
   };
 }
 
-function findHopelessTarget(members: readonly ObservableMemberState[]): Breach | null {
+function findHopelessTarget(members: readonly ObservableMemberState[]): InvariantFailure | null {
   for (const leader of members) {
     const target = members.find(({ id }) => id === getTransfer(leader).target);
     if (target?.role !== "candidate" || target.term <= leader.term) continue;
@@ -54,7 +57,7 @@ function findHopelessTarget(members: readonly ObservableMemberState[]): Breach |
     if (members.every((each) => each === target || lastEntryIndexOfLog(each.log) > last))
       return {
         reason: phrase`${target} campaigns with too short a log, while ${leader} hands over to it`,
-        parties: [],
+        involvedMembers: [],
       };
   }
   return null;

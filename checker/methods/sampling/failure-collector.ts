@@ -10,7 +10,7 @@ import { attempt, remove, sortBy } from "es-toolkit";
 
 import type { Limits } from "#checker/core/explore/limits.ts";
 import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
-import { rankByHarm, visibleHarms } from "#checker/core/properties/properties.ts";
+import { rankBySeverity, clientVisibleInvariants } from "#checker/core/properties/properties.ts";
 import {
   VariantModuleContractError,
   type ConcreteTimeoutStepFunction,
@@ -52,7 +52,7 @@ const stepsAfterHarm = 10_000;
 export class FailureCollector {
   readonly #undecided: ClusterInvariant[];
   readonly #violations: Violation[] = [];
-  #firstBreach: VariantModuleContractError | null = null;
+  #firstContractError: VariantModuleContractError | null = null;
   /** The number of steps at which the search ends. */
   #stepLimit: number;
 
@@ -84,7 +84,7 @@ export class FailureCollector {
     if (isPartOfSuite && !this.hasViolation) this.#stepLimit = Infinity;
     this.#violations.push({ runner, execution, invariant, down: [] });
 
-    if (visibleHarms.includes(invariant)) {
+    if (clientVisibleInvariants.includes(invariant)) {
       this.#endBy(stepsSoFar + stepsAfterHarm);
     } else {
       this.#endBy(stepsSoFar + stepsAfterFailure);
@@ -93,13 +93,13 @@ export class FailureCollector {
   }
 
   /** Notes that a module has broken its contract. A violation says more, so the search goes on. */
-  addBreach(error: VariantModuleContractError, stepsSoFar: number): void {
-    this.#firstBreach ??= error;
+  addFailure(error: VariantModuleContractError, stepsSoFar: number): void {
+    this.#firstContractError ??= error;
     this.#endBy(stepsSoFar + stepsAfterFailure);
   }
 
-  throwIfBreached(): void {
-    if (this.#firstBreach !== null) throw this.#firstBreach;
+  throwIfContractBroken(): void {
+    if (this.#firstContractError !== null) throw this.#firstContractError;
   }
 
   #endBy(steps: number): void {
@@ -115,7 +115,7 @@ export class FailureCollector {
     if (!this.hasViolation) return { counterexamples: new Map(), unconfirmed: null };
 
     const ranked = sortBy(this.#violations, [
-      ({ invariant }) => rankByHarm(invariant),
+      ({ invariant }) => rankBySeverity(invariant),
       // Whoever has written a change would rather see its own bug than one that it has inherited.
       (violation) => Number(occursInBase(violation, steps)),
       ({ execution }) => execution.nodes.length ** 2 * execution.length,
@@ -140,7 +140,9 @@ export class FailureCollector {
   ): Promise<RecordedViolation> {
     const { properties } = this.request;
     // Shrinking must not trade the violation for a less harmful one.
-    const asHarmful = properties.filter((each) => rankByHarm(each) <= rankByHarm(found.invariant));
+    const asHarmful = properties.filter(
+      (each) => rankBySeverity(each) <= rankBySeverity(found.invariant),
+    );
     const runner = new ScheduleRunner(found.runner.start, shrinkingStep, asHarmful);
     const stillFails = ({ execution }: Failure): boolean => execution.violated !== null;
     const shrunk = await shrinkFailure({ ...found, runner }, this.request, stillFails, limits);
@@ -161,8 +163,8 @@ const occursInBase = (
   new ScheduleRunner(runner.start, base, [invariant]).run(execution.schedule).violated !== null;
 
 function keepsContract({ runner, execution }: Failure, { checked }: VariantSteps): boolean {
-  const [breach] = attempt(() =>
+  const [contractError] = attempt(() =>
     new ScheduleRunner(runner.start, checked, []).run(execution.schedule),
   );
-  return breach === null;
+  return contractError === null;
 }

@@ -96,7 +96,7 @@ test.for([confirmed, harmless, refute("it ends")])(
       reason: "logs differ",
     }));
     vi.spyOn(judging, "findOtherViolations").mockReturnValue(
-      others.map((other) => ({ ...other, invariant: logMatchingInvariant, parties: [] })),
+      others.map((other) => ({ ...other, invariant: logMatchingInvariant, involvedMembers: [] })),
     );
     expect(confirm(violation, ruling).alsoViolates).toEqual([
       { ...trace, ...others[0], steps: [] },

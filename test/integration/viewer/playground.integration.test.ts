@@ -631,7 +631,7 @@ describe("the playground", () => {
           "S1",
           "S5",
         ]);
-        for (const selector of [".timeline", ".member-logs", ".parties", ".toolbar"]) {
+        for (const selector of [".timeline", ".member-logs", ".involved-members", ".toolbar"]) {
           const box = (await page.locator(selector).first().boundingBox())!;
           expect(box.y >= 0 && box.y + box.height <= height + 1, selector).toBe(true);
         }

@@ -7,32 +7,34 @@ import { groupToMap } from "#traces/util/group.ts";
 import { computeMembership } from "#traces/render/member-state.ts";
 import type { MemberStatesByName } from "#traces/render/timeline.ts";
 import { formatVoters } from "#traces/render/values.ts";
-import type { ExplainedViolation, DatedParty } from "#traces/render/violation.ts";
+import type { ExplainedViolation, DatedInvolvedMember } from "#traces/render/violation.ts";
 import { EventIcon } from "./icons.tsx";
 import { Prose, formatStepUrlHash } from "./page-helpers.tsx";
 
-/** Lists the parties of a violation, each with its step. A leader comes with its votes. */
-export function ViolationPanel({ property, parties }: ExplainedViolation) {
-  const [first = [], second = []] = parties.map(({ election }) => election?.voters);
+/** Lists the members involved in a violation, each with its step. A leader comes with its votes. */
+export function ViolationPanel({ property, involvedMembers }: ExplainedViolation) {
+  const [first = [], second = []] = involvedMembers.map(({ election }) => election?.voters);
   const shared = intersection(first, second);
   return (
-    <section class="parties" aria-label={`Violation of ${property}`}>
+    <section class="involved-members" aria-label={`Violation of ${property}`}>
       <b>
         <EventIcon kind="violated" /> {property}
       </b>
       <dl class="definitions">
-        {parties.map((party) => (
+        {involvedMembers.map((involved) => (
           <>
             <dt>
-              {party.step ? (
-                <a href={formatStepUrlHash(party.step.index)}>{`Step ${party.step.index + 1}`}</a>
+              {involved.step ? (
+                <a
+                  href={formatStepUrlHash(involved.step.index)}
+                >{`Step ${involved.step.index + 1}`}</a>
               ) : (
                 "Earlier"
               )}
             </dt>
             <dd>
-              <Prose text={`${party.member} ${party.text}.`} />
-              <Votes {...party} shared={shared} />
+              <Prose text={`${involved.member} ${involved.text}.`} />
+              <Votes {...involved} shared={shared} />
             </dd>
           </>
         ))}
@@ -42,7 +44,11 @@ export function ViolationPanel({ property, parties }: ExplainedViolation) {
 }
 
 /** `shared` are the members that voted for both of two leaders. */
-function Votes({ election, step, shared }: DatedParty & { readonly shared: readonly string[] }) {
+function Votes({
+  election,
+  step,
+  shared,
+}: DatedInvolvedMember & { readonly shared: readonly string[] }) {
   if (election === undefined) return null;
   const { voters, among } = election;
   // An initial state has lost the votes of the members that have left the term.

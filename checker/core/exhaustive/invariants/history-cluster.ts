@@ -11,6 +11,9 @@
 
 import { isEqual } from "es-toolkit";
 
+import { castsVote, History, type ObservedStep } from "#checker/core/properties/history.ts";
+import { formatInvariantFailure } from "#checker/core/properties/invariant-failure.ts";
+import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
 import type {
   ClusterEnvironment,
   ObservableEnvironmentState,
@@ -19,9 +22,6 @@ import type {
 import { extendEffect } from "#model/cluster/member-transition.ts";
 import { type ClusterTransitionSystem, mapTransitions } from "#model/cluster/system.ts";
 import { createNumbering, memoizeByObject } from "#model/memoize.ts";
-import { formatBreach } from "#checker/core/properties/breach.ts";
-import { castsVote, History, type ObservedStep } from "#checker/core/properties/history.ts";
-import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
 
 // The cluster's types know nothing of the three fields below. Only this file adds and reads them.
 
@@ -96,8 +96,8 @@ const withObservedSteps = (cluster: ClusterTransitionSystem): ClusterTransitionS
 
 function describeViolations({ violations }: History, properties: readonly ClusterInvariant[]) {
   return properties.map(({ history: rule }) => {
-    const breach = rule && violations.get(rule);
-    return breach === undefined ? null : formatBreach(breach);
+    const failure = rule && violations.get(rule);
+    return failure === undefined ? null : formatInvariantFailure(failure);
   });
 }
 

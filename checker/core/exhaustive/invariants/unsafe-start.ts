@@ -16,7 +16,7 @@ import { createUnreducedStateMachine } from "#checker/core/exhaustive/traces/con
 import { claimViolation } from "#checker/core/findings/finding.ts";
 import type { Method } from "#checker/core/findings/method.ts";
 import { findViolations } from "#checker/core/judge/invariants.ts";
-import { rankByHarm, safetyProperties } from "#checker/core/properties/properties.ts";
+import { rankBySeverity, safetyProperties } from "#checker/core/properties/properties.ts";
 import { invariantSearch } from "./invariant-search.ts";
 
 /**
@@ -29,7 +29,7 @@ export function refuteUnsafeStart(given: ModelSetup, skipped: readonly string[])
   const { setup, machine, violations } = inspectStart(given, skipped);
   if (violations.length === 0) return null;
 
-  const findings = sortBy(violations, [({ invariant }) => rankByHarm(invariant)]).map(
+  const findings = sortBy(violations, [({ invariant }) => rankBySeverity(invariant)]).map(
     ({ invariant, claim, reason }) =>
       claimViolation(invariant, recordTrace({ ...setup, claim, reason }, machine, [])),
   );

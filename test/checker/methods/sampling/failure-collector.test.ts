@@ -2,15 +2,15 @@
 
 import { expect, test } from "vitest";
 
-import { safetyProperties, visibleHarms } from "#checker/core/properties/properties.ts";
+import { safetyProperties, clientVisibleInvariants } from "#checker/core/properties/properties.ts";
 import { FailureCollector } from "#checker/methods/sampling/failure-collector.ts";
 import { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
 import { ScheduleState } from "#checker/methods/sampling/schedule.ts";
 import { stepNodeUnfrozen } from "#model/raft/step.ts";
 import { resolveWholeSample } from "#test/support/plan.ts";
 
-const harm = visibleHarms[0]!;
-const internalRule = safetyProperties.find((each) => !visibleHarms.includes(each))!;
+const harm = clientVisibleInvariants[0]!;
+const internalRule = safetyProperties.find((each) => !clientVisibleInvariants.includes(each))!;
 
 /** Returns the collector of a search of 1,000 steps, which has found a violation at step 900. */
 function collect(invariant: typeof harm): FailureCollector {

@@ -7,8 +7,8 @@ interface Entry {
   readonly index: number;
 }
 
-/** One side of a violation: what a member does, or has done. An invariant names it, and a page marks it. */
-export type Party = { readonly member: NodeId } & (
+/** A member that a violation is about, with what it does or has done. An invariant names it, and a page marks it. */
+export type InvolvedMember = { readonly member: NodeId } & (
   | { readonly kind: "leads" | "isInTerm" | "fallsBack" | "losesVote"; readonly term: number }
   | { readonly kind: "votes"; readonly term: number; readonly vote: NodeId }
   | { readonly kind: "holds"; readonly log: RaftLog; readonly indexes: readonly number[] }

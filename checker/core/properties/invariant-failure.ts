@@ -1,28 +1,28 @@
 /** What a built-in invariant reports. It knows the members only by their IDs. */
 
-import type { Party } from "#traces/format/party.ts";
+import type { InvolvedMember } from "#traces/format/involved-member.ts";
 
 /** A text in which an object stands for the name of a member. */
 export type Phrase = string | number | { readonly id: number } | readonly Phrase[];
 
 /** How a state, a step or two facts of a history violate an invariant. */
-export interface Breach {
+export interface InvariantFailure {
   readonly reason: Phrase;
-  readonly parties: readonly Party[];
+  readonly involvedMembers: readonly InvolvedMember[];
 }
 
 /** Builds a phrase from a template, as in phrase`${member} leads term ${term}`. */
 export const phrase = (texts: TemplateStringsArray, ...values: Phrase[]): Phrase =>
   texts.map((text, i) => (i === 0 ? text : [values[i - 1]!, text]));
 
-/** Returns the reason that an invariant gives. One that names no parties gives a plain text. */
-export function formatBreach(
-  breach: Breach | string,
+/** Returns the reason that an invariant gives. One that names no members gives a plain text. */
+export function formatInvariantFailure(
+  failure: InvariantFailure | string,
   nameMember = (id: number) => `member ${id}`,
 ): string {
   function format(part: Phrase): string {
     if (typeof part !== "object") return String(part);
     return "id" in part ? nameMember(part.id) : part.map(format).join("");
   }
-  return typeof breach === "string" ? breach : format(breach.reason);
+  return typeof failure === "string" ? failure : format(failure.reason);
 }
