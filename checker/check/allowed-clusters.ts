@@ -9,7 +9,7 @@
 import { attempt, intersection, range, union } from "es-toolkit";
 
 import { findLoadedModule } from "#checker/core/variant-steps/loaded-module.ts";
-import { Dice } from "#checker/methods/dice.ts";
+import { Random } from "#checker/methods/random.ts";
 import { drawStart } from "#checker/methods/sampling/starts.ts";
 import { buildModel } from "#checker/options/setup.ts";
 import { isStartAllowed } from "#checker/variants/design.ts";
@@ -20,8 +20,8 @@ import {
 } from "#model/cluster/scenarios.ts";
 import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
 import type { RaftVariant } from "#model/cluster/variants.ts";
-import { noNode } from "#model/raft/ids.ts";
 import { memoizeByObject } from "#model/memoize.ts";
+import { noNode } from "#model/raft/ids.ts";
 import type { Question } from "./question.ts";
 
 export const usualSize = 3;
@@ -106,9 +106,9 @@ const probeSizes = memoizeByObject((variant: RaftVariant): number[] => {
   if (findLoadedModule(variant.rules.module)?.design.allowsStart === undefined) return otherSizes;
   const setup = buildModel(variant, { scenario: "bootstrap" });
   const sampling = { setup, seed: 1, effort: 1, electionTicks: [setup.scenario.electionTick] };
-  const dice = new Dice(1);
+  const random = new Random(1);
   const allowsOne = (size: number) =>
-    isAllowed(drawStart({ ...sampling, sizes: [size] }, dice).setup);
+    isAllowed(drawStart({ ...sampling, sizes: [size] }, random).setup);
   return otherSizes.filter((size) => range(probes).some(() => allowsOne(size)));
 });
 

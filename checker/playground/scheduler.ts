@@ -12,6 +12,9 @@
 
 import { isEqual, sortBy } from "es-toolkit";
 
+import { toNodeInput } from "#checker/core/variant-steps/recover-call.ts";
+import type { Random } from "#checker/methods/random.ts";
+import { computeExpiryChance } from "#checker/methods/simulation/steps.ts";
 import type { ClusterAction } from "#model/cluster/actions.ts";
 import type { Member } from "#model/cluster/member.ts";
 import type { ClusterStep } from "#model/cluster/path.ts";
@@ -19,9 +22,6 @@ import type { ClusterState, ClusterTransitionSystem } from "#model/cluster/syste
 import { memoizeByObject } from "#model/memoize.ts";
 import type { Message } from "#model/raft/message.ts";
 import { applyTransition } from "#model/system/successors.ts";
-import type { Dice } from "#checker/methods/dice.ts";
-import { computeExpiryChance } from "#checker/methods/simulation/steps.ts";
-import { toNodeInput } from "#checker/core/variant-steps/recover-call.ts";
 import { getTip, type Branch } from "./branch.ts";
 
 /** A module's members may exchange messages forever, so every run ends after this many steps. */
@@ -30,8 +30,8 @@ export const maxRunSteps = 10_000;
 interface Schedule {
   /** The time of each member's next tick, in ticks from now. Its later ticks follow at intervals of 1. */
   readonly tickOffsets: readonly number[];
-  readonly dice: Dice;
-  /** Decides whether a timeout expires, if the model allows both. By default, the dice do. */
+  readonly random: Random;
+  /** Decides whether a timeout expires, if the model allows both. By default, that is random. */
   readonly fires?: (member: Member) => boolean;
   /** Selects the messages that stay in flight. */
   readonly isHeld?: (message: Message) => boolean;
@@ -65,7 +65,7 @@ class Scheduler {
    */
   #networkTime = 0;
   readonly #arrivalOf = memoizeByObject<object, number>(
-    () => this.#networkTime + 0.5 + this.schedule.dice.drawFraction(),
+    () => this.#networkTime + 0.5 + this.schedule.random.drawFraction(),
   );
 
   readonly #transitionsOf = memoizeByObject(
@@ -151,9 +151,9 @@ class Scheduler {
   }
 
   #letsTimeoutExpire(member: Member): boolean {
-    const { fires, dice } = this.schedule;
+    const { fires, random } = this.schedule;
     if (fires !== undefined) return fires(member);
-    return dice.drawFraction() < computeExpiryChance(this.cluster, member.node);
+    return random.drawFraction() < computeExpiryChance(this.cluster, member.node);
   }
 
   /** Draws the index of one of an action's outcomes, each with its probability. */
@@ -165,7 +165,7 @@ class Scheduler {
       input.kind === "tick" ? { ...input, fires } : input,
     );
 
-    let rest = this.schedule.dice.drawFraction();
+    let rest = this.schedule.random.drawFraction();
     for (const [index, { probability }] of outcomes.entries()) {
       rest -= probability;
       if (rest < 0) return index;

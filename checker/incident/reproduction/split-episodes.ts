@@ -241,7 +241,7 @@ function buildEpisode(cursors: readonly MemberCursor[], logs: OrderedLogs): LogE
     const { id, name, part } = cursor;
     return {
       // The trace needs an ID and a name even for a member that never appears in the logs.
-      id: id ?? inventId(i, cursors),
+      id: id ?? generateId(i, cursors),
       name: id === null ? `unknown-${toNodeId(i)}` : name,
       isVoter: voters === null || (id !== null && voters.includes(id)),
       stateBefore: part.stateBefore,
@@ -254,8 +254,8 @@ function buildEpisode(cursors: readonly MemberCursor[], logs: OrderedLogs): LogE
   return { members: dropNonMembers(members) };
 }
 
-/** Returns an ID that no other member has, whether that one's ID is logged or invented too. */
-function inventId(index: number, cursors: readonly MemberCursor[]): string {
+/** Returns an ID that no other member has, whether that one's ID is logged or generated too. */
+function generateId(index: number, cursors: readonly MemberCursor[]): string {
   let number: number = toNodeId(index);
   while (cursors.some(({ id }) => id === String(number))) number += cursors.length;
   return String(number);

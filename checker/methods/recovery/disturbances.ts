@@ -3,21 +3,21 @@
  * executions seldom end in. For example, a bug may stay hidden until only a bare majority is running.
  */
 
-import { listOwnInputs } from "#model/cluster/own-inputs.ts";
-import type { NodeState } from "#model/raft/node.ts";
 import { mustRecover } from "#checker/core/properties/must-recover.ts";
-import { rarely, sometimes, usually } from "#checker/methods/dice.ts";
+import { rarely, sometimes, usually } from "#checker/methods/random.ts";
 import { isVote } from "#checker/methods/sampling/nemesis/network.ts";
 import { drawRestart } from "#checker/methods/sampling/schedule.ts";
+import { listOwnInputs } from "#model/cluster/own-inputs.ts";
+import type { NodeState } from "#model/raft/node.ts";
 import { listMembers, type RandomRun } from "./random-run.ts";
 
 /** Usually crashes as many members as it can while recovery can still be demanded, and otherwise none. */
 export function crashMinority(run: RandomRun): void {
-  const { dice, runner } = run;
+  const { random, runner } = run;
 
-  const victims = dice.happens(rarely) ? [] : dice.shuffle(run.listRunning());
+  const victims = random.happens(rarely) ? [] : random.shuffle(run.listRunning());
   const countLeader = ({ role }: NodeState): number => Number(role === "leader");
-  const startsWithLeaders = dice.happens(sometimes);
+  const startsWithLeaders = random.happens(sometimes);
   if (startsWithLeaders) victims.sort((a, b) => countLeader(b) - countLeader(a));
 
   for (const { id } of victims) {
@@ -28,8 +28,8 @@ export function crashMinority(run: RandomRun): void {
 
 /** Lets all timeouts expire together, up to twice. That splits the vote, which a synchronous network cannot. */
 export function collideTimeouts(run: RandomRun): void {
-  const lossPercent = run.dice.pick([0, 0, rarely]);
-  for (let rounds = run.dice.roll(3); rounds > 0; rounds -= 1) {
+  const lossPercent = run.random.pick([0, 0, rarely]);
+  for (let rounds = run.random.drawInteger(3); rounds > 0; rounds -= 1) {
     for (const { id: member, role } of run.listRunning()) {
       if (role !== "leader") run.apply({ kind: "timeout", member, draw: run.drawTimeouts() });
     }
@@ -39,14 +39,14 @@ export function collideTimeouts(run: RandomRun): void {
 
 /** Lets the members that are down return, after up to two membership changes about them, and a compaction. */
 export function endOutage(run: RandomRun): void {
-  for (let left = run.dice.roll(3); left > 0; left -= 1) run.requestChange(run.down);
+  for (let left = run.random.drawInteger(3); left > 0; left -= 1) run.requestChange(run.down);
   for (const { id } of run.listRunning()) run.apply({ kind: "compact", member: id, draw: 0 });
   run.down = [];
 }
 
 /** Lets the members that are down return, and two of the others campaign in one term. */
 export function contestElection(run: RandomRun): void {
-  const rivals = run.dice.shuffle(run.listRunning()).slice(0, 2);
+  const rivals = run.random.shuffle(run.listRunning()).slice(0, 2);
   run.down = [];
 
   // With PreVote, that needs a silence in which every lease expires.
@@ -71,15 +71,15 @@ export function compactFollowers(run: RandomRun): void {
 
 /** Lets the cluster fall idle, and then restarts a member, or gives it one of the module's inputs. */
 export function disturbIdleCluster(run: RandomRun): void {
-  const { dice, runner } = run;
+  const { random, runner } = run;
   run.wait(1);
 
-  const { id: member } = dice.pick(run.listRunning());
-  const inputs = dice.happens(sometimes) ? listOwnInputs(runner.rules, member) : [];
+  const { id: member } = random.pick(run.listRunning());
+  const inputs = random.happens(sometimes) ? listOwnInputs(runner.rules, member) : [];
   const draw = run.drawTimeouts();
-  if (inputs.length > 0) run.apply({ kind: "input", input: dice.pick(inputs), member, draw });
-  else run.apply(drawRestart(member, draw, runner.rules, dice));
+  if (inputs.length > 0) run.apply({ kind: "input", input: random.pick(inputs), member, draw });
+  else run.apply(drawRestart(member, draw, runner.rules, random));
 
   // A third of the messages that this causes are lost.
-  run.deliverAll(() => dice.pick([0, 0, 100]));
+  run.deliverAll(() => random.pick([0, 0, 100]));
 }

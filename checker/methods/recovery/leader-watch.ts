@@ -8,17 +8,17 @@
 
 import { difference, maxBy } from "es-toolkit";
 
-import type { NodeId } from "#model/raft/ids.ts";
-import { listVotersAndLearners, membershipOf } from "#model/raft/membership.ts";
 import type { Limits } from "#checker/core/explore/limits.ts";
 import { leaveUndecided, type Finding } from "#checker/core/findings/finding.ts";
+import { mustRecover } from "#checker/core/properties/must-recover.ts";
 import { eventuallyStableLeader } from "#checker/core/properties/progress-properties.ts";
 import { isCaughtUp } from "#checker/core/properties/recovery.ts";
-import { mustRecover } from "#checker/core/properties/must-recover.ts";
 import { watchDifferences } from "#checker/core/variant-steps/compare-steps.ts";
 import type { VariantSteps } from "#checker/core/variant-steps/step-call.ts";
-import { Dice } from "#checker/methods/dice.ts";
+import { Random } from "#checker/methods/random.ts";
 import { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
+import type { NodeId } from "#model/raft/ids.ts";
+import { listVotersAndLearners, membershipOf } from "#model/raft/membership.ts";
 import { loadStartSearch, minStableElectionTick } from "./livelocks.ts";
 import { RandomRun } from "./random-run.ts";
 import type { JointEffect, SmallStart, StartMember } from "./small-starts.ts";
@@ -54,7 +54,7 @@ export class LeaderWatch {
   ) {}
 
   /**
-   * Runs on from the end of a run, without changing that run or using its dice.
+   * Runs on from the end of a run, without changing that run or using its random numbers.
    *
    * @returns The continuation if it violates an invariant.
    */
@@ -65,7 +65,7 @@ export class LeaderWatch {
 
     const step = watchDifferences(this.steps, () => (this.differingSteps += 1));
     const countingRunner = new ScheduleRunner(runner.start, step, runner.properties);
-    const run = new RandomRun(countingRunner, new Dice(this.#watchedClusters), execution, down);
+    const run = new RandomRun(countingRunner, new Random(this.#watchedClusters), execution, down);
     const isRestless = watchedPeriods.every((timeouts) => run.countLostLeaders(timeouts) > 0);
 
     if (run.execution.violated !== null) return run;

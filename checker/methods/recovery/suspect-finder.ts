@@ -8,9 +8,8 @@
  * Every step also tests the invariants. After a violation, no further attempt is made.
  */
 
-import { findModule } from "#model/cluster/variant-modules.ts";
 import { isCaughtUp, transferGoal, type RecoveryGoal } from "#checker/core/properties/recovery.ts";
-import { Dice, rarely, sometimes } from "#checker/methods/dice.ts";
+import { Random, rarely, sometimes } from "#checker/methods/random.ts";
 import type { ExecutionSource } from "#checker/methods/sampling/execution-source.ts";
 import type { FailureCollector } from "#checker/methods/sampling/failure-collector.ts";
 import {
@@ -20,6 +19,7 @@ import {
 } from "#checker/methods/sampling/nemesis/moves.ts";
 import type { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
 import type { ScheduleState } from "#checker/methods/sampling/schedule.ts";
+import { findModule } from "#model/cluster/variant-modules.ts";
 import { attemptRecovery } from "./attempt.ts";
 import {
   collideTimeouts,
@@ -38,8 +38,8 @@ import { isReadyForTransfer, type Suspect } from "./suspects.ts";
 const maxMovesAfterResuming = 3;
 
 export class SuspectFinder {
-  /** Decides what happens once faults stop. The executions before that use the dice of their source. */
-  readonly #dice: Dice;
+  /** Decides what happens once faults stop. The executions before that use the random numbers of their source. */
+  readonly #random: Random;
   readonly #rarity = new RarityFilter();
   readonly #suspects: Suspect[] = [];
 
@@ -52,7 +52,7 @@ export class SuspectFinder {
     private readonly failures: FailureCollector,
     private readonly leaderWatch: LeaderWatch | null,
   ) {
-    this.#dice = new Dice(source.request.seed);
+    this.#random = new Random(source.request.seed);
   }
 
   /** Runs one more execution and the attempts from its states. Returns their suspects. */
@@ -60,7 +60,7 @@ export class SuspectFinder {
     const { runner, states } = this.#runWithFaults();
     this.#collectViolation({ runner, execution: states.at(-1)! });
 
-    const runs = states.map((state) => new RandomRun(runner, this.#dice, state));
+    const runs = states.map((state) => new RandomRun(runner, this.#random, state));
     for (const run of runs) {
       run.resumeApplying();
       crashMinority(run);
@@ -79,11 +79,11 @@ export class SuspectFinder {
     const { source } = this;
     source.switchToLoadIfDue();
 
-    const { dice, unusualStates } = source;
-    const resumes = unusualStates.size > 0 && dice.happens(sometimes);
+    const { random, unusualStates } = source;
+    const resumes = unusualStates.size > 0 && random.happens(sometimes);
     const nemesis = resumes ? source.resume(unusualStates) : source.beginAnew();
     const first = nemesis.execution;
-    const moves = resumes ? dice.roll(maxMovesAfterResuming + 1) : drawMoveCount(dice);
+    const moves = resumes ? random.drawInteger(maxMovesAfterResuming + 1) : drawMoveCount(random);
     return { runner: nemesis.runner, states: [first, ...takeMoves(nemesis, moves)] };
   }
 
@@ -94,13 +94,13 @@ export class SuspectFinder {
     let missedGoal = attemptRecovery(run);
     const violatingRun = await this.leaderWatch?.watch(run);
 
-    if (missedGoal === null && this.#dice.happens(rarely)) {
+    if (missedGoal === null && this.#random.happens(rarely)) {
       endOutage(run);
       missedGoal = attemptRecovery(run);
     }
     // With a shorter timeout, another election soon undoes whatever a contested one leaves behind.
     const keepsLeaders = run.runner.rules.electionTick >= minStableElectionTick;
-    if (missedGoal === null && keepsLeaders && this.#dice.happens(rarely)) {
+    if (missedGoal === null && keepsLeaders && this.#random.happens(rarely)) {
       contestElection(run);
       missedGoal = attemptRecovery(run);
     }
@@ -113,7 +113,7 @@ export class SuspectFinder {
   #tryCompaction(runner: ScheduleRunner, states: readonly ScheduleState[]): void {
     const state = states.findLast(resendsCommittedEntries);
     if (state === undefined || this.failures.hasViolation) return;
-    const run = new RandomRun(runner, this.#createSeparateDice(), state);
+    const run = new RandomRun(runner, this.#createSeparateRandom(), state);
     run.resumeApplying();
     compactFollowers(run);
     this.#attempt(run);
@@ -124,7 +124,7 @@ export class SuspectFinder {
     const healthy = recovered.find(isReadyForTransfer);
     if (healthy === undefined || this.failures.hasViolation) return;
     const { runner, execution, down } = healthy;
-    const run = new RandomRun(runner, this.#createSeparateDice(), execution, down);
+    const run = new RandomRun(runner, this.#createSeparateRandom(), execution, down);
     this.#attempt(run, [transferGoal]);
   }
 
@@ -138,15 +138,15 @@ export class SuspectFinder {
   #tryWakingUp(recovered: RandomRun): void {
     const { runner, execution, down } = recovered;
     if (this.failures.hasViolation || !isCaughtUp(recovered.listMembers(), runner.quorum)) return;
-    const run = new RandomRun(runner, this.#dice, execution, down);
+    const run = new RandomRun(runner, this.#random, execution, down);
     disturbIdleCluster(run);
-    if (this.#dice.happens(rarely)) crashMinority(run);
+    if (this.#random.happens(rarely)) crashMinority(run);
     this.#attempt(run);
   }
 
-  /** Returns dice for an attempt that must not use up the random numbers of the usual ones. */
-  #createSeparateDice(): Dice {
-    return new Dice(this.source.watcher.steps);
+  /** Returns a generator for an attempt that must not use up the random numbers of the usual ones. */
+  #createSeparateRandom(): Random {
+    return new Random(this.source.watcher.steps);
   }
 
   /** Makes one attempt, and keeps whatever it finds. */

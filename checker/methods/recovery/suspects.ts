@@ -4,7 +4,6 @@
  * search or a longer attempt shows, or a trap, for which the user needs a short trace.
  */
 
-import type { Trace } from "#traces/format/documents.ts";
 import { searchWayOut } from "#checker/core/exhaustive/progress/trap.ts";
 import type { Limits } from "#checker/core/explore/limits.ts";
 import { leaveUndecided, type Finding } from "#checker/core/findings/finding.ts";
@@ -16,13 +15,14 @@ import {
   type RecoveryGoal,
 } from "#checker/core/properties/recovery.ts";
 import type { VariantSteps } from "#checker/core/variant-steps/step-call.ts";
-import type { Dice } from "#checker/methods/dice.ts";
+import type { Random } from "#checker/methods/random.ts";
 import { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
 import { ScheduleState } from "#checker/methods/sampling/schedule.ts";
 import type { Failure } from "#checker/methods/sampling/shrinking/candidate.ts";
 import { shrinkFailure } from "#checker/methods/sampling/shrinking/shrink.ts";
 import type { SamplingOptions } from "#checker/methods/sampling/starts.ts";
 import { followSchedule, recordFollowed } from "#checker/methods/sampling/trace.ts";
+import type { Trace } from "#traces/format/documents.ts";
 import { attemptRecovery, timeoutsPerAttempt } from "./attempt.ts";
 import { minStableElectionTick } from "./livelocks.ts";
 import { listMembers, RandomRun } from "./random-run.ts";
@@ -64,7 +64,7 @@ export function prolongAttempt(
 ): WayOut {
   const runner = new ScheduleRunner(run.runner.start, steps.unchecked, []);
   for (const luckyMember of [undefined, ...run.listRunning().map(({ id }) => id)]) {
-    const longer = new RandomRun(runner, run.dice, run.execution, run.down);
+    const longer = new RandomRun(runner, run.random, run.execution, run.down);
     longer.luckyMember = luckyMember;
     const maxTimeouts = luckyMember === undefined ? maxProlongation : maxLuckyProlongation;
     for (let timeouts = 0; timeouts < maxTimeouts; timeouts += timeoutsPerAttempt) {
@@ -110,7 +110,7 @@ export async function shrinkAndRecord(
 
   // A failed attempt first stands in for the search, which costs far more. If shrinking has lost the
   // trap that way, it starts again and searches every candidate.
-  const seemsStuck = (failure: Failure): boolean => failsAgain(failure, goal, run.dice);
+  const seemsStuck = (failure: Failure): boolean => failsAgain(failure, goal, run.random);
   const isStuck = (failure: Failure): boolean =>
     seemsStuck(failure) && searchFrom(failure, goal).outcome === "trap";
   for (const stillFails of [seemsStuck, isStuck]) {
@@ -167,11 +167,11 @@ async function recordWayIn(
   limits: Limits,
 ) {
   const toSuspect = ({ runner, execution, down }: Failure): Suspect => ({
-    run: new RandomRun(runner, run.dice, execution, down),
+    run: new RandomRun(runner, run.random, execution, down),
     goal,
   });
   let prolongations = 0;
-  const seemsStuck = (failure: Failure): boolean => failsAgain(failure, goal, run.dice);
+  const seemsStuck = (failure: Failure): boolean => failsAgain(failure, goal, run.random);
   function staysStuck(failure: Failure): boolean {
     if (prolongations === maxShrinkingProlongations || !seemsStuck(failure)) return false;
     prolongations += 1;
@@ -191,9 +191,9 @@ async function recordWayIn(
 }
 
 /** Tests whether a new attempt from the end of an execution misses the same goal. */
-function failsAgain(failure: Failure, goal: RecoveryGoal, dice: Dice): boolean {
+function failsAgain(failure: Failure, goal: RecoveryGoal, random: Random): boolean {
   const { runner, execution, down } = failure;
-  const run = new RandomRun(runner, dice, execution, down);
+  const run = new RandomRun(runner, random, execution, down);
   if (goal === transferGoal)
     return isReadyForTransfer(failure) && attemptRecovery(run, [goal]) === goal;
 

@@ -13,7 +13,7 @@
  * or null if its trials find nothing.
  */
 
-import { rarely, sometimes, usually } from "#checker/methods/dice.ts";
+import { rarely, sometimes, usually } from "#checker/methods/random.ts";
 import type { Message } from "#model/raft/message.ts";
 import type { ExecutionSource } from "./execution-source.ts";
 import { spread } from "./nemesis/deliveries.ts";
@@ -31,16 +31,16 @@ const maxLateTrials = 3;
 
 /** Returns the first trial that violates an invariant, or else the execution itself. */
 export function runGuidedExecution(source: ExecutionSource): Nemesis {
-  const { dice, nearMisses, unusualStates } = source;
-  const saved = nearMisses.size > 0 && dice.happens(sometimes) ? nearMisses : unusualStates;
-  const resumes = saved.size > 0 && dice.happens(usually);
+  const { random, nearMisses, unusualStates } = source;
+  const saved = nearMisses.size > 0 && random.happens(sometimes) ? nearMisses : unusualStates;
+  const resumes = saved.size > 0 && random.happens(usually);
   const nemesis = resumes ? source.resume(saved) : source.beginAnew();
 
   const violating = tryElections(nemesis, source.observe);
   if (violating !== null) return violating;
   finishInterruptedMove(nemesis);
 
-  const moves = resumes ? 1 + dice.roll(maxMovesAfterResuming) : drawMoveCount(dice);
+  const moves = resumes ? 1 + random.drawInteger(maxMovesAfterResuming) : drawMoveCount(random);
   return takeMovesWithTrials(source, nemesis, moves);
 }
 
@@ -49,17 +49,17 @@ export function runGuidedExecution(source: ExecutionSource): Nemesis {
  * of the messages that were still pending then.
  */
 function finishInterruptedMove(nemesis: Nemesis): void {
-  const { dice, network, execution } = nemesis;
+  const { random, network, execution } = nemesis;
   const last = execution.lastTaken?.action;
   if (last === undefined) return;
 
-  if (dice.happens(rarely)) {
+  if (random.happens(rarely)) {
     // The messages can arrive only after a change of leader.
     const leftOut = network.pending.find(isRare)?.to ?? last.member;
     commitWithout(nemesis, leftOut);
-  } else if (dice.happens(usually)) {
+  } else if (random.happens(usually)) {
     // The messages reach a random group. A reply usually reaches the member that asked for it.
-    const sender = last.kind === "deliver" && dice.happens(usually) ? [last.message.from] : [];
+    const sender = last.kind === "deliver" && random.happens(usually) ? [last.message.from] : [];
     spread(nemesis, [...pickGroup(nemesis, last.member), ...sender]);
   }
 }
@@ -93,7 +93,7 @@ function tryReads({ observe, watcher }: ExecutionSource, nemesis: Nemesis): Neme
 function tryLateMessages(source: ExecutionSource, nemesis: Nemesis): Nemesis | null {
   const untried = source.unusualStates.listPromisingMessages(nemesis);
   for (let i = 0; i < maxLateTrials && untried.length > 0; i += 1) {
-    const violating = tryLateMessage(source, nemesis, source.dice.take(untried));
+    const violating = tryLateMessage(source, nemesis, source.random.take(untried));
     if (violating !== null) return violating;
   }
   return null;

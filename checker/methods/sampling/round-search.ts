@@ -17,19 +17,19 @@ import {
   withoutStateSpaceReductions,
 } from "#checker/core/exhaustive/reductions.ts";
 import { recordSteps } from "#checker/core/exhaustive/traces/record-steps.ts";
+import type { Limits } from "#checker/core/explore/limits.ts";
 import { claimViolation } from "#checker/core/findings/finding.ts";
 import type { Method } from "#checker/core/findings/method.ts";
-import { findViolations } from "#checker/core/judge/invariants.ts";
 import { isCollision } from "#checker/core/judge/collisions.ts";
+import { findViolations } from "#checker/core/judge/invariants.ts";
 import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
-import { Dice } from "#checker/methods/dice.ts";
-import { startPath, type ClusterStep, type Path } from "#model/cluster/path.ts";
-import { createCluster } from "#model/reductions/compose.ts";
-import { formatCountWithNoun } from "#traces/util/format.ts";
+import { Random } from "#checker/methods/random.ts";
 import { awaitsElectionMessage } from "#model/cluster/collisions.ts";
-import type { Limits } from "#checker/core/explore/limits.ts";
+import { startPath, type ClusterStep, type Path } from "#model/cluster/path.ts";
 import type { ClusterState, ClusterTransitionSystem } from "#model/cluster/system.ts";
 import { lastTerm } from "#model/raft/log.ts";
+import { createCluster } from "#model/reductions/compose.ts";
+import { formatCountWithNoun } from "#traces/util/format.ts";
 
 /** The search gives up after this many steps without a further round, which take a few seconds. */
 const maxFruitlessSteps = 100_000;
@@ -85,7 +85,7 @@ class RoundWalker {
   /** The steps of all walks. */
   steps = 0;
 
-  readonly #dice = new Dice(1);
+  readonly #random = new Random(1);
   /** The checkpoint of each shape. */
   readonly #checkpoints = new Map<string, Checkpoint>();
   /** The most rounds so far, and the step at which they were reached. */
@@ -119,11 +119,11 @@ class RoundWalker {
 
   /** Takes random steps for as long as new rounds keep coming. Returns the path if it gets enough of them. */
   #walk(from: Checkpoint): Path | null {
-    const dice = this.#dice;
+    const random = this.#random;
     const weigh = memoize((name: string) =>
-      name === "collision" ? collisionWeight : dice.pick(weights),
+      name === "collision" ? collisionWeight : random.pick(weights),
     );
-    const drawPriority = (step: ClusterStep) => weigh(classifyStep(step)) * dice.drawFraction();
+    const drawPriority = (step: ClusterStep) => weigh(classifyStep(step)) * random.drawFraction();
 
     const path = from.path.copy();
     let lastStep = this.steps + this.#stepsPerRound;

@@ -3,7 +3,7 @@
  * draws only so many, and then uses each for many executions.
  */
 
-import type { Dice } from "#checker/methods/dice.ts";
+import type { Random } from "#checker/methods/random.ts";
 import { isStartAllowed, NoStartError } from "#checker/variants/design.ts";
 import type { ScheduleRunner } from "./runner.ts";
 import type { ScheduleStart } from "./schedule.ts";
@@ -20,7 +20,7 @@ export class RunnerPool {
   constructor(
     readonly drawStart: () => ScheduleStart,
     readonly createRunner: (start: ScheduleStart) => ScheduleRunner,
-    readonly dice: Dice,
+    readonly random: Random,
   ) {}
 
   /**
@@ -39,6 +39,6 @@ export class RunnerPool {
       }
     }
     if (this.#runners.length === 0) throw new NoStartError();
-    return this.dice.pick(this.#runners);
+    return this.random.pick(this.#runners);
   }
 }

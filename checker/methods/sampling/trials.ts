@@ -11,7 +11,7 @@
 
 import { maxBy } from "es-toolkit";
 
-import { rarely, sometimes, usually } from "#checker/methods/dice.ts";
+import { rarely, sometimes, usually } from "#checker/methods/random.ts";
 import { listOpenRequests } from "#model/cluster/reads.ts";
 import { noNode, type NodeId } from "#model/raft/ids.ts";
 import { isElectionType, isMessageType, type Message } from "#model/raft/message.ts";
@@ -72,7 +72,7 @@ export function tryStaleRead(nemesis: Nemesis, observer: Observer): Nemesis | nu
 
   // The leader may take an old response for a confirmation, or count a new one twice.
   for (const message of oldMessages.slice(-maxTrialMessages)) trial.deliver(message);
-  if (trial.dice.happens(sometimes)) network.send([...network.pending]);
+  if (trial.random.happens(sometimes)) network.send([...network.pending]);
 
   // It gets real confirmations, but none from a later term, because that would depose it.
   trial.flush(({ type, to }) => {
@@ -83,16 +83,16 @@ export function tryStaleRead(nemesis: Nemesis, observer: Observer): Nemesis | nu
 }
 
 /** Picks a member that knows a leader but has missed a commit, preferably a leader. Often it picks none. */
-function pickStaleReader({ dice, execution: { nodes, reads } }: Nemesis): NodeState | null {
+function pickStaleReader({ random, execution: { nodes, reads } }: Nemesis): NodeState | null {
   if (reads === null) return null;
   const { committed } = reads.clients;
   const stale = nodes.filter(({ commit, lead }) => lead !== noNode && commit < committed);
   if (stale.length === 0) return null;
 
   const leader = stale.find(({ role }) => role === "leader");
-  if (leader === undefined) return dice.happens(rarely) ? dice.pick(stale) : null;
-  if (!dice.happens(sometimes)) return null;
-  return dice.happens(usually) ? leader : dice.pick(stale);
+  if (leader === undefined) return random.happens(rarely) ? random.pick(stale) : null;
+  if (!random.happens(sometimes)) return null;
+  return random.happens(usually) ? leader : random.pick(stale);
 }
 
 /**
@@ -100,14 +100,14 @@ function pickStaleReader({ dice, execution: { nodes, reads } }: Nemesis): NodeSt
  * does, that group elects one and commits, and the member is asked again.
  */
 export function tryMinorityRead(nemesis: Nemesis, observer: Observer): Nemesis | null {
-  const { dice } = nemesis;
+  const { random } = nemesis;
   const { nodes, reads } = nemesis.execution;
   if (reads === null) return null;
-  const { id, lead } = dice.pick(nodes);
+  const { id, lead } = random.pick(nodes);
   if (nodes[lead - 1]?.role !== "leader") return null;
 
   const others = nodes.filter((node) => node.id !== id && node.id !== lead);
-  const rival = dice.shuffle(others).find((node) => listSupporters(nemesis, node, others));
+  const rival = random.shuffle(others).find((node) => listSupporters(nemesis, node, others));
   if (rival === undefined) return null;
   const group = pickQuorum(nemesis, rival.id, listSupporters(nemesis, rival, others)!);
 
@@ -144,7 +144,7 @@ export function deliverAndFollowUp(
   if (isRare(message)) {
     // A rare message often has its effect only through those that it causes.
     trial.flush(() => true, maxTrialMessages);
-  } else if (hasDiffered() && trial.dice.happens(sometimes)) {
+  } else if (hasDiffered() && trial.random.happens(sometimes)) {
     const link = [message.from, message.to];
     trial.flush((reply) => isWithin(link, reply), maxTrialMessages);
   }

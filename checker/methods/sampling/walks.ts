@@ -2,7 +2,7 @@
 
 import { memoize, sumBy } from "es-toolkit";
 
-import type { Dice } from "#checker/methods/dice.ts";
+import type { Random } from "#checker/methods/random.ts";
 import type { ClusterAction } from "#model/cluster/actions.ts";
 import type { ClusterStep, Path } from "#model/cluster/path.ts";
 
@@ -25,12 +25,12 @@ const classify = ({ action, before }: ClusterStep): string =>
   `${action.kind} ${"message" in action ? action.message.type : before.localStates[action.member - 1]!.node.role}`;
 
 /** Extends a path until it has `length` steps or none is enabled, and yields each new step. */
-export function* walkRandomly(path: Path, dice: Dice, length: number): Generator<ClusterStep> {
-  const drawWeight = ({ action }: ClusterStep) => (weights[action.kind] ?? 1) * dice.pick(biases);
+export function* walkRandomly(path: Path, random: Random, length: number): Generator<ClusterStep> {
+  const drawWeight = ({ action }: ClusterStep) => (weights[action.kind] ?? 1) * random.pick(biases);
   const weigh = memoize(drawWeight, { getCacheKey: classify });
   while (path.steps.length < length) {
     const enabled = path.listEnabled();
-    let rest = dice.drawFraction() * sumBy(enabled, weigh);
+    let rest = random.drawFraction() * sumBy(enabled, weigh);
     const step = enabled.find((each) => (rest -= weigh(each)) < 0) ?? enabled[0];
     if (step === undefined) return;
     path.push(step);

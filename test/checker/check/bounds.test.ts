@@ -134,7 +134,7 @@ test("a simulation names the overrides and broken links of its scenario", () => 
   expect(bounds).toMatchObject({ overrides: ["mn-1 has preVote=false"], broken: ["mn-0->mn-1"] });
 });
 
-test("allowsStart bounds only a search that makes up its initial states", () => {
+test("allowsStart bounds only a search that generates its initial states", () => {
   const setup = buildModel(toVariant(defineModule({ allowsStart: () => true })));
   const starts = { kind: "starts", part: "first", seed: 1, effort: 1 } as const;
   expect(formatBounds(listBounds(starts, setup))).toContain("that allowsStart accepts");

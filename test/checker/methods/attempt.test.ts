@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 
 import { recoveryGoals, type RecoveryGoal } from "#checker/core/properties/recovery.ts";
-import { Dice } from "#checker/methods/dice.ts";
+import { Random } from "#checker/methods/random.ts";
 import { attemptRecovery } from "#checker/methods/recovery/attempt.ts";
 import { RandomRun } from "#checker/methods/recovery/random-run.ts";
 import { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
@@ -24,7 +24,7 @@ function startRun(body: string, down: number[] = []): RandomRun {
     loadVariantSteps(setup.variant).checked,
     [],
   );
-  return new RandomRun(runner, new Dice(1), runner.initial, down.map(asNodeId));
+  return new RandomRun(runner, new Random(1), runner.initial, down.map(asNodeId));
 }
 
 const ignore = "return { ...r, node, sent: [] }";

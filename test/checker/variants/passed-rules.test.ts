@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 
 import { getVariantSteps } from "#checker/core/variant-steps/loaded-module.ts";
 import { toVariant } from "#checker/library/arguments.ts";
-import { Dice } from "#checker/methods/dice.ts";
+import { Random } from "#checker/methods/random.ts";
 import type { ModelOptions } from "#checker/options/schema.ts";
 import { buildModel } from "#checker/options/setup.ts";
 import { passingByRule, ruleDefinitions } from "#checker/variants/known-rules.ts";
@@ -124,7 +124,7 @@ extendedTest.for(listOtherValues("allowed").filter(([name]) => !alsoReadOutside.
         step: (node, input, own, base) => base(node, input, { ...own, ...rules }),
       },
     ];
-    const dice = new Dice(testSeed);
+    const random = new Random(testSeed);
     for (const options of models) {
       const clusters = modules.map((module) =>
         createUnreducedCluster(buildModel(toVariant(module), options)),
@@ -136,7 +136,7 @@ extendedTest.for(listOtherValues("allowed").filter(([name]) => !alsoReadOutside.
         );
         expect(passed!.map(({ after }) => after)).toEqual(declared!.map(({ after }) => after));
         if (declared!.length === 0) break;
-        const taken = dice.roll(declared!.length);
+        const taken = random.drawInteger(declared!.length);
         states = [declared![taken]!.after, passed![taken]!.after];
       }
     }

@@ -2,11 +2,11 @@
 
 import { describe, expect, test } from "vitest";
 
-import { resolveModelOptions } from "#checker/options/setup.ts";
-import { Dice } from "#checker/methods/dice.ts";
+import { Random } from "#checker/methods/random.ts";
 import { attemptRecovery } from "#checker/methods/recovery/attempt.ts";
 import { RandomRun } from "#checker/methods/recovery/random-run.ts";
 import { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
+import { resolveModelOptions } from "#checker/options/setup.ts";
 import { loadVariantSteps } from "#checker/variants/load.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import type { Member } from "#model/cluster/member.ts";
@@ -125,7 +125,7 @@ describe("an attempt to recover", () => {
       loadVariantSteps(setup.variant).unchecked,
       [],
     );
-    const goal = attemptRecovery(new RandomRun(runner, new Dice(1), runner.initial));
+    const goal = attemptRecovery(new RandomRun(runner, new Random(1), runner.initial));
     expect(goal?.name ?? "nothing").toBe(missed);
   });
 });

@@ -5,15 +5,15 @@
  * follow, and in nothing else.
  */
 
-import { findStepCall, toNodeInput } from "#checker/core/variant-steps/recover-call.ts";
+import { withoutStateSpaceReductions } from "#checker/core/exhaustive/reductions.ts";
+import { noPanicInvariant } from "#checker/core/properties/invariants.ts";
 import { listDifferences } from "#checker/core/variant-steps/compare-steps.ts";
+import { findStepCall, toNodeInput } from "#checker/core/variant-steps/recover-call.ts";
 import type {
   InputWithChosenTimeouts,
   StepFunctionCall,
 } from "#checker/core/variant-steps/step-call.ts";
-import { withoutStateSpaceReductions } from "#checker/core/exhaustive/reductions.ts";
-import { noPanicInvariant } from "#checker/core/properties/invariants.ts";
-import { Dice } from "#checker/methods/dice.ts";
+import { Random } from "#checker/methods/random.ts";
 import { listModelSteps } from "#checker/methods/sampling/model-steps.ts";
 import { drawMoveCount, takeMoves } from "#checker/methods/sampling/nemesis/moves.ts";
 import { Nemesis } from "#checker/methods/sampling/nemesis/nemesis.ts";
@@ -123,13 +123,13 @@ export function* drawExecutions(variant: RaftVariant, seed: number): Generator<E
   const sampling = { setup, seed, effort: 1, electionTicks: [2, 3, 5], sizes: [2, 3, 3, 3, 4, 5] };
   // Without membership changes, a duplicated read is the only known bug that a search can avoid.
   const meetsKnownBugs = modelsDuplicatedReads(variant);
-  const dice = new Dice(seed);
+  const random = new Random(seed);
 
   for (let count = 1; ; count += 1) {
-    const start = drawStart({ ...sampling, meetsKnownBugs }, dice, count % 3 === 0);
+    const start = drawStart({ ...sampling, meetsKnownBugs }, random, count % 3 === 0);
     // A runner takes a step that panics only if that violates one of its properties.
     const runner = new ScheduleRunner(start, checked, [noPanicInvariant]);
-    const execution = takeMoves(new Nemesis(runner, dice), drawMoveCount(dice)).at(-1)!;
+    const execution = takeMoves(new Nemesis(runner, random), drawMoveCount(random)).at(-1)!;
     const steps = listModelSteps({ runner, execution, down: [] }, checked).map(
       ({ kind, member, call }): MemberStep => {
         if (call === undefined) return { kind, member };

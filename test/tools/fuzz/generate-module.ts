@@ -2,7 +2,7 @@
 
 import { uniq } from "es-toolkit";
 
-import { rarely, sometimes, type Dice } from "#checker/methods/dice.ts";
+import { rarely, sometimes, type Random } from "#checker/methods/random.ts";
 import type { Graph } from "#test/reference/graph.ts";
 import type { Cluster, Step } from "#test/reference/model.ts";
 
@@ -85,15 +85,19 @@ const writeConditions = [
   'isMessage(input, "MsgApp") && input.message.entries.length > 0 && input.message.logTerm === node.term',
 ];
 
-function generateRule(dice: Dice, steps: readonly Step[]): string {
+function generateRule(random: Random, steps: readonly Step[]): string {
   const conditions = uniq(steps.flatMap((step) => describeStep(step) ?? []));
-  const isWrite = conditions.length === 0 || dice.happens(rarely);
-  const tests = [dice.pick(isWrite ? writeConditions : conditions)];
-  const step = isWrite ? null : dice.pick(steps.filter((each) => describeStep(each) === tests[0]));
+  const isWrite = conditions.length === 0 || random.happens(rarely);
+  const tests = [random.pick(isWrite ? writeConditions : conditions)];
+  const step = isWrite
+    ? null
+    : random.pick(steps.filter((each) => describeStep(each) === tests[0]));
   const fitting = step === null ? writeEffects : listEffects(step);
-  const effect = dice.pick(fitting.length > 0 && dice.happens(sometimes) ? fitting : anyEffects);
-  if (step !== null && dice.happens(rarely)) tests.push(`node.id === ${step.before.node.id}`);
-  if (!dice.happens(sometimes)) return `if (${tests.join(" && ")})\n      return ${effect};`;
+  const effect = random.pick(
+    fitting.length > 0 && random.happens(sometimes) ? fitting : anyEffects,
+  );
+  if (step !== null && random.happens(rarely)) tests.push(`node.id === ${step.before.node.id}`);
+  if (!random.happens(sometimes)) return `if (${tests.join(" && ")})\n      return ${effect};`;
   const once = `update(${effect}, { own: { done: true } })`;
   return `if (${tests.join(" && ")} && !node.own.done)\n      return ${once};`;
 }
@@ -110,10 +114,10 @@ const helpers = [
 ];
 
 /** Returns the source of a module that changes steps which occur in the graph of its base. */
-export function generateModule(dice: Dice, base: string, { edges }: Graph<Cluster>): string {
+export function generateModule(random: Random, base: string, { edges }: Graph<Cluster>): string {
   const steps = uniq(edges.map(({ step }) => step));
-  const rules = [generateRule(dice, steps)];
-  if (dice.happens(rarely)) rules.push(generateRule(dice, steps));
+  const rules = [generateRule(random, steps)];
+  if (random.happens(rarely)) rules.push(generateRule(random, steps));
   return `import { ${helpers.join(", ")} } from "quorate";
 export const variant = {
   extends: "${base}",

@@ -3,8 +3,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
+import { Random, rarely, usually } from "#checker/methods/random.ts";
 import { resolveModelOptions } from "#checker/options/setup.ts";
-import { Dice, rarely, usually } from "#checker/methods/dice.ts";
 import {
   compare,
   listDisagreements,
@@ -35,21 +35,21 @@ const variants = [
 ];
 
 /** Writes the files of a case. Most scenarios are small enough for a complete search. */
-function generatePair(dice: Dice, directory: string): Pair {
+function generatePair(random: Random, directory: string): Pair {
   const scenario = join(directory, "scenario.json");
   for (;;) {
-    const variant = dice.pick(variants);
-    const { document, options } = generateScenario(dice, variant);
+    const variant = random.pick(variants);
+    const { document, options } = generateScenario(random, variant);
     writeFileSync(scenario, JSON.stringify(document, null, 2));
     const model = unlessRejected(() =>
       createModel(resolveModelOptions(variant, { scenario, ...options })),
     );
     if (model === null) continue;
     const graph = explore([model.initial], model.keyOf, model.listSuccessors, maxStates / 2);
-    if (graph.open.length > 0 && dice.happens(usually)) continue;
-    if (dice.happens(2 * rarely)) return { variant, scenario, ...options };
+    if (graph.open.length > 0 && random.happens(usually)) continue;
+    if (random.happens(2 * rarely)) return { variant, scenario, ...options };
     const module = join(directory, "variant.mjs");
-    writeFileSync(module, generateModule(dice, variant, graph));
+    writeFileSync(module, generateModule(random, variant, graph));
     return { variant: module, scenario, ...options };
   }
 }
@@ -64,7 +64,7 @@ export async function runVerdictCase(
   root: string,
 ): Promise<{ comparisons: Comparison[]; failure: FuzzFailure | null }> {
   const directory = mkdtempSync(join(root, "case-"));
-  const pair = generatePair(new Dice(seed * 2 ** 21 + number), directory);
+  const pair = generatePair(new Random(seed * 2 ** 21 + number), directory);
   const problems: string[] = [];
   const comparisons = await compare(pair, maxStates).catch((error: Error) => {
     problems.push(`${JSON.stringify(pair)}: ${error.stack}`);

@@ -11,12 +11,12 @@
 
 import { range, union } from "es-toolkit";
 
+import type { Random } from "#checker/methods/random.ts";
 import { asLogIndex, type LogIndex } from "#model/raft/ids.ts";
 import type { InputWithoutTimeoutDraws, RaftStepResult } from "#model/raft/inputs.ts";
 import { lastIndexOfEntries } from "#model/raft/log.ts";
 import type { Message } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
-import type { Dice } from "#checker/methods/dice.ts";
 
 export class Cuts {
   /** The cuts within the bound on logs, ascending. */
@@ -63,8 +63,11 @@ export class Cuts {
   }
 
   /** Does the opposite: an append that begins within a gap then begins anywhere in that gap. */
-  toAnyInput<Input extends InputWithoutTimeoutDraws>(input: Input, dice: Dice): Input {
-    return this.#moveStart(input, (lower, upper) => lower + 2 + dice.roll(upper - lower - 2));
+  toAnyInput<Input extends InputWithoutTimeoutDraws>(input: Input, random: Random): Input {
+    return this.#moveStart(
+      input,
+      (lower, upper) => lower + 2 + random.drawInteger(upper - lower - 2),
+    );
   }
 
   #moveStart<Input extends InputWithoutTimeoutDraws>(

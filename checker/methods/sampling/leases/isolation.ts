@@ -9,7 +9,7 @@
  * Each isolation draws its own variation of this script in the constructor.
  */
 
-import { rarely, sometimes, usually } from "#checker/methods/dice.ts";
+import { rarely, sometimes, usually } from "#checker/methods/random.ts";
 import type { Nemesis } from "#checker/methods/sampling/nemesis/nemesis.ts";
 import type { MessageFilter } from "#checker/methods/sampling/nemesis/network.ts";
 import type { NodeId } from "#model/raft/ids.ts";
@@ -39,12 +39,12 @@ export class Isolation {
     private readonly nemesis: Nemesis,
     private readonly reader: LeaseReader,
   ) {
-    const { dice, rules, runner } = nemesis;
+    const { random, rules, runner } = nemesis;
     const maxHeadStart = maxHeadStartPerMember * rules.members.length;
-    this.#tickOrder = dice.shuffle(dice.happens(usually) ? reader.peers : rules.members);
-    this.#deliversAfterEachTick = dice.happens(sometimes);
-    this.#actionsBeforePartition = dice.happens(sometimes) ? 0 : dice.roll(maxHeadStart);
-    this.#renewalPercent = dice.pick([0, rarely, 100]);
+    this.#tickOrder = random.shuffle(random.happens(usually) ? reader.peers : rules.members);
+    this.#deliversAfterEachTick = random.happens(sometimes);
+    this.#actionsBeforePartition = random.happens(sometimes) ? 0 : random.drawInteger(maxHeadStart);
+    this.#renewalPercent = random.pick([0, rarely, 100]);
 
     // If the read must be forwarded by a follower, that follower stays with the reader.
     const side = [reader.id, reader.findLease()?.contact];
@@ -66,7 +66,7 @@ export class Isolation {
       }
       this.#blockCrossingMessages(isPartitioned);
 
-      if (this.#isDeliveryDue()) nemesis.deliver(nemesis.network.takeRandom(nemesis.dice));
+      if (this.#isDeliveryDue()) nemesis.deliver(nemesis.network.takeRandom(nemesis.random));
       else if (this.#ticks < this.#maxTicks) this.#tickNextMember();
       else return;
     }
@@ -74,7 +74,7 @@ export class Isolation {
 
   #maybeRenew(): void {
     const { nemesis, reader } = this;
-    if (!nemesis.dice.happens(this.#renewalPercent)) return;
+    if (!nemesis.random.happens(this.#renewalPercent)) return;
     reader.renew();
     if (!reader.hasLease()) this.#renewalPercent = 0;
     // The renewal has delayed all messages that it did not need, including those of the election.

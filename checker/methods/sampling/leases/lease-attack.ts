@@ -13,7 +13,7 @@
  * observes every action, and reads as soon as the answer would be stale.
  */
 
-import { sometimes, usually } from "#checker/methods/dice.ts";
+import { sometimes, usually } from "#checker/methods/random.ts";
 import type { Nemesis } from "#checker/methods/sampling/nemesis/nemesis.ts";
 import { request } from "#checker/methods/sampling/nemesis/requests.ts";
 import type { NodeId } from "#model/raft/ids.ts";
@@ -29,17 +29,17 @@ const maxRepetitions = 3;
 
 /** Extends the execution of `nemesis` by one attack. */
 export function attackLease(nemesis: Nemesis, reader: LeaseReader): void {
-  const { dice, rules } = nemesis;
+  const { random, rules } = nemesis;
   const maybeRenew = (): void => {
-    if (!reader.hasLease() && dice.happens(usually)) reader.renew();
+    if (!reader.hasLease() && random.happens(usually)) reader.renew();
   };
 
   // 1. Get a lease. In half of the attacks, hold it for up to an election timeout.
   maybeRenew();
-  holdLease(nemesis, reader, dice.pick([0, dice.roll(rules.electionTick)]));
+  holdLease(nemesis, reader, random.pick([0, random.drawInteger(rules.electionTick)]));
 
   // 2. Try to break the promises on which the lease rests.
-  while (dice.happens(sometimes)) {
+  while (random.happens(sometimes)) {
     disturb(nemesis, reader);
     maybeRenew();
   }
@@ -60,23 +60,23 @@ function holdLease(nemesis: Nemesis, reader: LeaseReader, ticks: number): void {
 }
 
 function disturb(nemesis: Nemesis, reader: LeaseReader): void {
-  const kind = nemesis.dice.pick(disturbances);
+  const kind = nemesis.random.pick(disturbances);
   const targets = pickTargets(nemesis, reader, kind);
-  const repetitions = 1 + nemesis.dice.roll(maxRepetitions);
+  const repetitions = 1 + nemesis.random.drawInteger(maxRepetitions);
   for (let i = 0; i < repetitions; i += 1) {
     for (const target of targets) request(nemesis, kind, target);
   }
 }
 
 function pickTargets(
-  { dice, rules }: Nemesis,
+  { random, rules }: Nemesis,
   reader: LeaseReader,
   kind: Disturbance,
 ): readonly NodeId[] {
-  const anyMember = dice.pick(rules.members);
+  const anyMember = random.pick(rules.members);
   // These two may erase a promise, so they often hit all members that may have given one.
   if (kind === "restart" || kind === "input")
-    return dice.happens(sometimes) ? reader.peers : [anyMember];
+    return random.happens(sometimes) ? reader.peers : [anyMember];
   // The others are requests for a leader, which the reader usually is.
-  return dice.happens(usually) ? [reader.id] : [anyMember];
+  return random.happens(usually) ? [reader.id] : [anyMember];
 }

@@ -5,7 +5,7 @@
  * then exchanges heartbeats with b only, so c hears nothing, and is free to campaign.
  */
 
-import { rarely, usually } from "#checker/methods/dice.ts";
+import { rarely, usually } from "#checker/methods/random.ts";
 import type { Nemesis } from "#checker/methods/sampling/nemesis/nemesis.ts";
 import { isWithin, type MessageFilter } from "#checker/methods/sampling/nemesis/network.ts";
 import { getMaxMessageDelayTicks } from "#model/cluster/config.ts";
@@ -30,7 +30,7 @@ export class LeaseReader {
   ) {
     this.id = id;
     this.term = term;
-    this.peers = nemesis.dice.shuffle(nemesis.rules.members.filter((member) => member !== id));
+    this.peers = nemesis.random.shuffle(nemesis.rules.members.filter((member) => member !== id));
   }
 
   findLease(): Lease | null {
@@ -43,12 +43,12 @@ export class LeaseReader {
 
   /** Tries to get the reader a lease, which may fail. */
   renew(): void {
-    const { dice } = this.nemesis;
-    if (dice.happens(usually)) {
+    const { random } = this.nemesis;
+    if (random.happens(usually)) {
       // Some designs ask for a lease with each heartbeat, and others only when a client reads.
-      this.nemesis.act(dice.happens(usually) ? "tick" : "read", this.id);
+      this.nemesis.act(random.happens(usually) ? "tick" : "read", this.id);
     }
-    if (dice.happens(rarely)) this.#deliverAnswersLate();
+    if (random.happens(rarely)) this.#deliverAnswersLate();
     this.deliverRenewals();
   }
 
@@ -69,7 +69,7 @@ export class LeaseReader {
     nemesis.flush(({ from }) => from === id);
 
     const maxDelay = getMaxMessageDelayTicks(nemesis.runner.start.setup.searchConfig.network);
-    const delay = maxDelay ?? nemesis.dice.roll(nemesis.rules.electionTick);
+    const delay = maxDelay ?? nemesis.random.drawInteger(nemesis.rules.electionTick);
     for (let i = 0; i < delay; i += 1) nemesis.act("tick", id);
 
     this.#deliverUntilLease(({ to }) => to === id);

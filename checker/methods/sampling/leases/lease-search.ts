@@ -12,7 +12,7 @@
 
 import { minBy } from "es-toolkit";
 
-import { rarely } from "#checker/methods/dice.ts";
+import { rarely } from "#checker/methods/random.ts";
 import type { ExecutionSource } from "#checker/methods/sampling/execution-source.ts";
 import { listSupporters } from "#checker/methods/sampling/nemesis/groups.ts";
 import { takeMove, takeMoves } from "#checker/methods/sampling/nemesis/moves.ts";
@@ -58,30 +58,30 @@ export class LeaseSearch {
   runExecution(): Nemesis {
     this.#executions += 1;
     if (this.#executions % executionsPerRound === 0) this.#saved.clear();
-    const beginsAnew = this.#saved.size === 0 || this.source.dice.happens(rarely);
+    const beginsAnew = this.#saved.size === 0 || this.source.random.happens(rarely);
     return beginsAnew ? this.#beginAnew() : this.#resume();
   }
 
   /** A few of the usual moves supply the elections and memberships from which attacks begin. */
   #beginAnew(): Nemesis {
-    const nemesis = new Nemesis(this.source.runners.pick(), this.source.dice, this.#readOrSave);
+    const nemesis = new Nemesis(this.source.runners.pick(), this.source.random, this.#readOrSave);
     nemesis.upgradeSome();
-    takeMoves(nemesis, 1 + this.source.dice.roll(4));
+    takeMoves(nemesis, 1 + this.source.random.drawInteger(4));
     return nemesis;
   }
 
   /** Continues a state of the less explored of two situations, usually with an attack. */
   #resume(): Nemesis {
-    const { dice } = this.source;
+    const { random } = this.source;
     const all = [...this.#saved.values()];
-    const situation = minBy([dice.pick(all), dice.pick(all)], ({ cost }) => cost);
-    const start = dice.pick(situation.states);
+    const situation = minBy([random.pick(all), random.pick(all)], ({ cost }) => cost);
+    const start = random.pick(situation.states);
     const nemesis = start.fork(this.#readOrSave);
     const reader = this.#detector.findReader(nemesis)!;
     const weight = this.#detector.findLease(nemesis, reader.id) === null ? weightWithoutLease : 1;
 
     this.#lastSituation = situation.name;
-    if (dice.happens(rarely)) takeMove(nemesis);
+    if (random.happens(rarely)) takeMove(nemesis);
     else attackLease(nemesis, new LeaseReader(nemesis, this.#detector, reader));
 
     situation.cost += weight * (1 + nemesis.execution.length - start.execution.length);
@@ -116,7 +116,7 @@ export class LeaseSearch {
     this.#saved.set(name, situation);
 
     const { states } = situation;
-    const slot = Math.min(states.length, this.source.dice.roll(statesPerSituation));
+    const slot = Math.min(states.length, this.source.random.drawInteger(statesPerSituation));
     const replaced = states[slot];
     if (replaced === undefined || length < replaced.execution.length + maxExtraActions)
       states[slot] = nemesis.fork();

@@ -6,7 +6,7 @@
  * deliveries, instead of occurring at random times.
  */
 
-import { rarely, sometimes, usually } from "#checker/methods/dice.ts";
+import { rarely, sometimes, usually } from "#checker/methods/random.ts";
 import type { NodeId } from "#model/raft/ids.ts";
 import { isMessageType, type Message, type MessageType } from "#model/raft/message.ts";
 import { maxDeliveries, type Nemesis } from "./nemesis.ts";
@@ -31,18 +31,20 @@ const shortMove = 8;
 
 /** Lets the members of a group exchange the pending messages, with faults. All others are delayed. */
 export function spread(nemesis: Nemesis, group: readonly NodeId[]): void {
-  const { dice, profile, network } = nemesis;
+  const { random, profile, network } = nemesis;
   let deliveriesLeft = maxDeliveries;
   let blockedType: MessageType | null = null;
-  if (dice.happens(profile.incompleteMove)) {
-    if (dice.happens(sometimes)) blockedType = dice.pick(blockableTypes);
-    else deliveriesLeft = dice.roll(shortMove);
+  if (random.happens(profile.incompleteMove)) {
+    if (random.happens(sometimes)) blockedType = random.pick(blockableTypes);
+    else deliveriesLeft = random.drawInteger(shortMove);
   }
 
   while (deliveriesLeft > 0 && network.pending.length > 0) {
-    const message = dice.happens(profile.reorder) ? network.takeRandom(dice) : network.takeOldest();
+    const message = random.happens(profile.reorder)
+      ? network.takeRandom(random)
+      : network.takeOldest();
     const isBlocked = message.type === blockedType || !isWithin(group, message);
-    if (isBlocked || (isRare(message) && dice.happens(profile.rareMessageDelay))) {
+    if (isBlocked || (isRare(message) && random.happens(profile.rareMessageDelay))) {
       network.delay(message);
     } else {
       deliverWithFaults(nemesis, message);
@@ -54,23 +56,23 @@ export function spread(nemesis: Nemesis, group: readonly NodeId[]): void {
 
 /** Delivers a message. Just before and after that, its receiver may meet each fault of the profile. */
 export function deliverWithFaults(nemesis: Nemesis, message: Message): void {
-  const { dice, profile } = nemesis;
+  const { random, profile } = nemesis;
   const receiver = message.to;
   moveOnBeforeAnswer(nemesis, message);
   const commitBefore = nemesis.node(receiver).commit;
 
-  if (dice.happens(profile.tick)) nemesis.act("tick", receiver);
-  if (dice.happens(profile.powerLoss)) nemesis.act("stallDisk", receiver);
+  if (random.happens(profile.tick)) nemesis.act("tick", receiver);
+  if (random.happens(profile.powerLoss)) nemesis.act("stallDisk", receiver);
 
   nemesis.deliver(message);
 
   const hasUnsyncedWrites = nemesis.node(receiver).disk?.status === "behind";
-  if (hasUnsyncedWrites && dice.happens(profile.powerLoss)) nemesis.losePower(receiver);
+  if (hasUnsyncedWrites && random.happens(profile.powerLoss)) nemesis.losePower(receiver);
   const hasCommitted = nemesis.node(receiver).commit > commitBefore;
-  if (hasCommitted && dice.happens(profile.compaction)) nemesis.act("compact", receiver);
-  if (dice.happens(profile.duplicate)) nemesis.deliver(message);
-  if (dice.happens(profile.staleMessage)) deliverStaleMessage(nemesis, message);
-  if (dice.happens(profile.interruption)) interrupt(nemesis, receiver);
+  if (hasCommitted && random.happens(profile.compaction)) nemesis.act("compact", receiver);
+  if (random.happens(profile.duplicate)) nemesis.deliver(message);
+  if (random.happens(profile.staleMessage)) deliverStaleMessage(nemesis, message);
+  if (random.happens(profile.interruption)) interrupt(nemesis, receiver);
 }
 
 /**
@@ -78,49 +80,50 @@ export function deliverWithFaults(nemesis: Nemesis, message: Message): void {
  * while its last vote is in flight, and gets it in its next round, or even after it has won that one.
  */
 export function moveOnBeforeAnswer(nemesis: Nemesis, { type, to }: Message): void {
-  const { dice, profile, rules } = nemesis;
+  const { random, profile, rules } = nemesis;
   // Any of a module's own types may be an answer.
   const isAwaited = promptAnswerTypes.includes(type) || !isMessageType(type);
-  if (!isAwaited || !dice.happens(profile.lateAnswer)) return;
+  if (!isAwaited || !random.happens(profile.lateAnswer)) return;
 
-  if (dice.happens(rarely)) nemesis.act("restart", to);
-  if (dice.happens(usually)) nemesis.act("timeout", to);
+  if (random.happens(rarely)) nemesis.act("restart", to);
+  if (random.happens(usually)) nemesis.act("timeout", to);
   // An election has two requests and two answers for each member.
-  if (dice.happens(sometimes)) nemesis.flush(isVote, dice.roll(4 * rules.members.length));
+  if (random.happens(sometimes))
+    nemesis.flush(isVote, random.drawInteger(4 * rules.members.length));
 }
 
 /** Delivers a message that was sent on the same link in an earlier term, if there is one. */
 function deliverStaleMessage(nemesis: Nemesis, { from, to, term }: Message): void {
-  const { dice, network } = nemesis;
-  const earlier = dice
+  const { random, network } = nemesis;
+  const earlier = random
     .pick([network.delayed, network.delivered])
     .filter((old) => old.from === from && old.to === to && !isVote(old) && old.term < term);
-  if (earlier.length > 0) nemesis.deliver(dice.pick(earlier));
+  if (earlier.length > 0) nemesis.deliver(random.pick(earlier));
 }
 
 /** Gives a member some old messages: usually delayed ones, and otherwise duplicates. */
 export function deliverLate(nemesis: Nemesis, member: NodeId): void {
-  if (nemesis.dice.happens(rarely)) deliverDuplicates(nemesis, member);
+  if (nemesis.random.happens(rarely)) deliverDuplicates(nemesis, member);
   else deliverDelayed(nemesis, member);
 }
 
 function deliverDuplicates(nemesis: Nemesis, member: NodeId): void {
   const { term } = nemesis.node(member);
   const received = nemesis.network.delivered.filter((old) => old.to === member && old.term <= term);
-  for (const message of received) if (nemesis.dice.happens(sometimes)) nemesis.deliver(message);
+  for (const message of received) if (nemesis.random.happens(sometimes)) nemesis.deliver(message);
 }
 
 /** Delivers one delayed message, or all that have something in common. */
 function deliverDelayed(nemesis: Nemesis, member: NodeId): void {
-  const { dice, network } = nemesis;
+  const { random, network } = nemesis;
   const delayed = network.delayed.filter(({ to }) => to === member);
   if (delayed.length === 0) return;
 
-  const prefersRare = delayed.some(isRare) && dice.happens(sometimes);
-  const example = dice.pick(prefersRare ? delayed.filter(isRare) : delayed);
+  const prefersRare = delayed.some(isRare) && random.happens(sometimes);
+  const example = random.pick(prefersRare ? delayed.filter(isRare) : delayed);
   const { term } = nemesis.node(member);
   const isExample: MessageFilter = (message) => message === example;
-  const isReleased = dice.pick<MessageFilter>([
+  const isReleased = random.pick<MessageFilter>([
     (message) => message.term <= term,
     (message) => message.from === example.from,
     (message) => message.type === example.type,

@@ -8,7 +8,7 @@
 
 import { difference } from "es-toolkit";
 
-import { rarely, sometimes, usually } from "#checker/methods/dice.ts";
+import { rarely, sometimes, usually } from "#checker/methods/random.ts";
 import { noNode, type NodeId } from "#model/raft/ids.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import { deliverLate, deliverWithFaults, moveOnBeforeAnswer, spread } from "./deliveries.ts";
@@ -22,40 +22,40 @@ const maxCampaigns = 3;
 
 /** The move "elect": some member becomes leader, and its first messages reach some of the others. */
 export function electSomeone(nemesis: Nemesis): void {
-  const { dice, rules, runner } = nemesis;
+  const { random, rules, runner } = nemesis;
   const candidate = pickCandidate(nemesis);
   const { id } = candidate;
   const voters = pickVoters(nemesis, candidate);
-  if (!elect(nemesis, id, dice.happens(rarely) ? rules.members : voters)) return;
+  if (!elect(nemesis, id, random.happens(rarely) ? rules.members : voters)) return;
 
-  if (runner.start.handsOver && dice.happens(sometimes)) return handOver(nemesis, id);
+  if (runner.start.handsOver && random.happens(sometimes)) return handOver(nemesis, id);
 
   // The new leader has not committed anything yet.
-  if (dice.happens(rarely)) deliverLate(nemesis, id);
-  if (dice.happens(rarely)) interrupt(nemesis, id);
+  if (random.happens(rarely)) deliverLate(nemesis, id);
+  if (random.happens(rarely)) interrupt(nemesis, id);
   // If a change counts as soon as it is appended, one at this point causes Raft's bug of 2015.
   const countsChangesAtOnce = candidate.membership !== undefined;
-  if (countsChangesAtOnce && dice.happens(sometimes)) request(nemesis, "change", id);
+  if (countsChangesAtOnce && random.happens(sometimes)) request(nemesis, "change", id);
 
-  if (dice.happens(usually))
-    spread(nemesis, dice.happens(sometimes) ? voters : pickGroup(nemesis, id));
+  if (random.happens(usually))
+    spread(nemesis, random.happens(sometimes) ? voters : pickGroup(nemesis, id));
 }
 
 /** Prefers a member that can win although it lacks entries, because it will overwrite those. */
 function pickCandidate(nemesis: Nemesis): NodeState {
-  const { dice } = nemesis;
+  const { random } = nemesis;
   const { nodes } = nemesis.execution;
   const eligible = nodes.filter((node) => node.role !== "leader" && listSupporters(nemesis, node));
   const behind = eligible.filter(({ log }) => nodes.some((other) => !isAsUpToDate(log, other.log)));
 
-  const preferred = dice.pick([behind, behind, behind, eligible, nodes]);
-  if (preferred.length > 0) return dice.pick(preferred);
-  return dice.pick(eligible.length > 0 ? eligible : nodes);
+  const preferred = random.pick([behind, behind, behind, eligible, nodes]);
+  if (preferred.length > 0) return random.pick(preferred);
+  return random.pick(eligible.length > 0 ? eligible : nodes);
 }
 
 /** Picks a bare quorum. Some have voters that should refuse, in case the variant lets them agree. */
 function pickVoters(nemesis: Nemesis, candidate: NodeState): NodeId[] {
-  const supporters = nemesis.dice.happens(usually) ? listSupporters(nemesis, candidate) : null;
+  const supporters = nemesis.random.happens(usually) ? listSupporters(nemesis, candidate) : null;
   const allowed = supporters ?? nemesis.rules.members;
   const voters = pickQuorum(nemesis, candidate.id, allowed);
   // A second try may leave the old leader out, so that it does not learn of its successor.
@@ -68,7 +68,7 @@ function pickVoters(nemesis: Nemesis, candidate: NodeState): NodeId[] {
  * around etcd's lease, which otherwise hides what a leader does with a request for its vote.
  */
 function handOver(nemesis: Nemesis, leader: NodeId): void {
-  const to = nemesis.dice.pick(difference(nemesis.rules.members, [leader]));
+  const to = nemesis.random.pick(difference(nemesis.rules.members, [leader]));
   const passes: MessageFilter = (message) =>
     isWithin([leader, to], message) && (message.from === leader || message.type !== "MsgApp");
   nemesis.flush(passes);
@@ -78,30 +78,30 @@ function handOver(nemesis: Nemesis, leader: NodeId): void {
 
 /** The move "contest": up to three members campaign at once, and their votes arrive in any order. */
 export function contestElection(nemesis: Nemesis): void {
-  const { dice, network } = nemesis;
+  const { random, network } = nemesis;
   const { members } = nemesis.rules;
-  for (const id of members) if (dice.happens(usually)) expireLease(nemesis, id);
+  for (const id of members) if (random.happens(usually)) expireLease(nemesis, id);
   network.delayPending();
 
-  const campaigns = 1 + dice.roll(3);
-  for (let i = 0; i < campaigns; i += 1) nemesis.act("timeout", dice.pick(members));
+  const campaigns = 1 + random.drawInteger(3);
+  for (let i = 0; i < campaigns; i += 1) nemesis.act("timeout", random.pick(members));
 
-  const maxMessages = 10 + dice.roll(40);
+  const maxMessages = 10 + random.drawInteger(40);
   for (let i = 0; i < maxMessages && network.pending.length > 0; i += 1) {
-    const message = network.takeRandom(dice);
-    if (isVote(message) && dice.happens(usually)) deliverWithFaults(nemesis, message);
+    const message = network.takeRandom(random);
+    if (isVote(message) && random.happens(usually)) deliverWithFaults(nemesis, message);
     else network.delay(message);
   }
 }
 
 /** Lets the others elect a leader and commit its entry, while all messages to a member are delayed. */
 export function commitWithout(nemesis: Nemesis, absent: NodeId): void {
-  const { dice } = nemesis;
-  if (dice.happens(sometimes)) nemesis.flush(({ to }) => to !== absent);
+  const { random } = nemesis;
+  if (random.happens(sometimes)) nemesis.flush(({ to }) => to !== absent);
 
   const others = nemesis.execution.nodes.filter(({ id }) => id !== absent);
   const eligible = others.filter((node) => listSupporters(nemesis, node, others));
-  const candidate = dice.shuffle(eligible).find(({ role }) => role !== "leader");
+  const candidate = random.shuffle(eligible).find(({ role }) => role !== "leader");
   if (candidate === undefined) return;
 
   const voters = pickQuorum(nemesis, candidate.id, listSupporters(nemesis, candidate, others)!);
@@ -144,7 +144,7 @@ function exchangeVotes(
   voters: readonly NodeId[],
   preVoters: readonly NodeId[],
 ): void {
-  const { dice, network } = nemesis;
+  const { random, network } = nemesis;
   for (let left = maxDeliveries; left > 0 && network.pending.length > 0; left -= 1) {
     const { role } = nemesis.node(candidate);
     if (role === "leader") return;
@@ -152,7 +152,7 @@ function exchangeVotes(
     if (isVote(message) && isWithin(role === "preCandidate" ? preVoters : voters, message)) {
       moveOnBeforeAnswer(nemesis, message);
       nemesis.deliver(message);
-      if (dice.happens(nemesis.profile.duplicate)) nemesis.deliver(message);
+      if (random.happens(nemesis.profile.duplicate)) nemesis.deliver(message);
     } else {
       network.delay(message);
     }

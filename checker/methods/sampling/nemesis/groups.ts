@@ -7,7 +7,7 @@
 
 import { difference } from "es-toolkit";
 
-import { sometimes } from "#checker/methods/dice.ts";
+import { sometimes } from "#checker/methods/random.ts";
 import type { NodeId } from "#model/raft/ids.ts";
 import { isLogAtLeastAsUpToDate, lastIndex, lastTerm } from "#model/raft/log.ts";
 import { isPromotable, membershipOf, votersOf } from "#model/raft/membership.ts";
@@ -18,17 +18,17 @@ import type { Nemesis } from "./nemesis.ts";
 
 /** Picks the members that a move from `member` reaches. */
 export function pickGroup(nemesis: Nemesis, member: NodeId): readonly NodeId[] {
-  const { dice, rules, profile } = nemesis;
+  const { random, rules, profile } = nemesis;
   const { members } = rules;
-  if (dice.happens(profile.connected)) return members;
-  if (dice.happens(sometimes)) return pickQuorum(nemesis, member, members, "commit");
-  if (dice.happens(sometimes)) {
+  if (random.happens(profile.connected)) return members;
+  if (random.happens(sometimes)) return pickQuorum(nemesis, member, members, "commit");
+  if (random.happens(sometimes)) {
     // This is a quorum only for a variant that counts the members which have no vote.
     const tooFewVoters = pickQuorum(nemesis, member, members).slice(0, -1);
     return [...tooFewVoters, ...difference(members, votersOf(nemesis.node(member), rules))];
   }
-  if (dice.happens(sometimes)) return [member, dice.pick(members)];
-  return members.filter((id) => id === member || dice.happens(sometimes));
+  if (random.happens(sometimes)) return [member, random.pick(members)];
+  return members.filter((id) => id === member || random.happens(sometimes));
 }
 
 /** Returns `member`, and then just enough of the `allowed` voters for a quorum, or all if they are too few. */
@@ -38,7 +38,7 @@ export function pickQuorum(
   allowed: readonly NodeId[],
   purpose: QuorumPurpose = "elect",
 ): NodeId[] {
-  const { dice, rules, runner } = nemesis;
+  const { random, rules, runner } = nemesis;
   const node = nemesis.node(member);
   const membership = membershipOf(node, rules);
   const others = votersOf(node, rules).filter((id) => id !== member && allowed.includes(id));
@@ -48,7 +48,7 @@ export function pickQuorum(
     isPromotable(node, rules)
       ? hasQuorumTo(purpose, runner, membership, (id) => group.includes(id))
       : group.length >= quorumSizeOf(membership);
-  while (others.length > 0 && !isEnough()) group.push(dice.take(others));
+  while (others.length > 0 && !isEnough()) group.push(random.take(others));
   return group;
 }
 
@@ -58,12 +58,12 @@ export function pickQuorum(
  * @returns Undefined if it wants a leader, and there is none.
  */
 export function pickMember(nemesis: Nemesis, leaderPercent: number): NodeId | undefined {
-  const { dice } = nemesis;
-  if (!dice.happens(leaderPercent)) return dice.pick(nemesis.rules.members);
+  const { random } = nemesis;
+  if (!random.happens(leaderPercent)) return random.pick(nemesis.rules.members);
   const leaders = nemesis.execution.nodes.filter(({ role }) => role === "leader");
   if (leaders.length < 2) return leaders[0]?.id;
-  if (dice.happens(sometimes)) return leaders.sort((a, b) => b.term - a.term)[0]!.id;
-  return dice.pick(leaders).id;
+  if (random.happens(sometimes)) return leaders.sort((a, b) => b.term - a.term)[0]!.id;
+  return random.pick(leaders).id;
 }
 
 /**

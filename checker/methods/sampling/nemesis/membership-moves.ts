@@ -9,7 +9,7 @@
 
 import { difference, partition } from "es-toolkit";
 
-import { sometimes } from "#checker/methods/dice.ts";
+import { sometimes } from "#checker/methods/random.ts";
 import { listArbitraryChanges } from "#model/cluster/membership-changes.ts";
 import type { NodeId } from "#model/raft/ids.ts";
 import { lastIndex } from "#model/raft/log.ts";
@@ -31,7 +31,7 @@ export function leaveBehind(nemesis: Nemesis, leader: NodeId): void {
   const followers = votersOf(node, nemesis.rules).filter((id) => id !== leader);
   if (node.role !== "leader" || followers.length === 0) return;
 
-  const laggard = nemesis.dice.pick(followers);
+  const laggard = nemesis.random.pick(followers);
   // The profile has this move only if members apply entries late, or lose power.
   if (nemesis.runner.start.setup.scenario.appliesLate) leaveUninformed(nemesis, leader, laggard);
   else leaveWithTornWrites(nemesis, leader, laggard);
@@ -42,8 +42,8 @@ export function leaveBehind(nemesis: Nemesis, leader: NodeId): void {
  * raft-rs#221 needs the last of these, two changes and a transfer.
  */
 function leaveUninformed(nemesis: Nemesis, leader: NodeId, laggard: NodeId): void {
-  const { dice, rules, draw } = nemesis;
-  const misses = dice.pick(["entries", "commit", "application", "application"] as const);
+  const { random, rules, draw } = nemesis;
+  const misses = random.pick(["entries", "commit", "application", "application"] as const);
   const endBefore = lastIndex(nemesis.node(leader).log);
   const passes = {
     entries: ({ to }) => to !== laggard,
@@ -53,9 +53,9 @@ function leaveUninformed(nemesis: Nemesis, leader: NodeId, laggard: NodeId): voi
   if (misses === "application") nemesis.apply({ kind: "pauseApply", member: laggard, draw: 0 });
   changeOtherVoters(nemesis, leader, laggard, passes[misses]);
 
-  const transfers = dice.happens(sometimes);
+  const transfers = random.happens(sometimes);
   if (transfers) nemesis.apply({ kind: "transfer", member: leader, draw, to: laggard });
-  else if (dice.happens(sometimes))
+  else if (random.happens(sometimes))
     elect(nemesis, laggard, pickQuorum(nemesis, laggard, rules.members));
   spread(nemesis, [leader, ...pickGroup(nemesis, laggard)]);
 }
@@ -91,15 +91,15 @@ function changeOtherVoters(
   laggard: NodeId,
   passes: MessageFilter,
 ): void {
-  const { dice, rules, draw } = nemesis;
+  const { random, rules, draw } = nemesis;
   // Quorums drift apart fastest if all changes go in one direction.
-  const kind = dice.pick(["addVoter", "remove"] as const);
-  for (let left = dice.pick([1, 2, 2, 3]); left > 0; left -= 1) {
+  const kind = random.pick(["addVoter", "remove"] as const);
+  for (let left = random.pick([1, 2, 2, 3]); left > 0; left -= 1) {
     const changes = listArbitraryChanges(nemesis.node(leader), rules).filter(
       (change) => change.kind === kind && change.member !== laggard,
     );
     if (changes.length === 0) return;
-    nemesis.apply({ kind: "change", member: leader, draw, change: dice.pick(changes) });
+    nemesis.apply({ kind: "change", member: leader, draw, change: random.pick(changes) });
     nemesis.flush(passes);
   }
 }
@@ -110,7 +110,7 @@ function changeOtherVoters(
  * because the new voters also need a majority of the old ones (Raft §6).
  */
 export function divideJoint(nemesis: Nemesis, leader: NodeId): void {
-  const { dice, rules, draw } = nemesis;
+  const { random, rules, draw } = nemesis;
   const division = pickDivision(nemesis, leader);
   if (division === null) return;
 
@@ -119,20 +119,20 @@ export function divideJoint(nemesis: Nemesis, leader: NodeId): void {
   nemesis.apply({ kind: "change", member: leader, draw, change });
   nemesis.flush(({ to, commit }) => informed.includes(to) || commit <= endBefore);
 
-  for (const side of dice.shuffle([informed, difference(rules.members, informed)]))
+  for (const side of random.shuffle([informed, difference(rules.members, informed)]))
     if (side.length > 0) tryToCommitWithin(nemesis, side, leader);
 }
 
 /** Picks a joint change, and who learns of its commit: all new voters, or a bare majority of them. */
 function pickDivision(nemesis: Nemesis, leader: NodeId) {
-  const { dice, rules } = nemesis;
+  const { random, rules } = nemesis;
   const node = nemesis.node(leader);
   const changes = listArbitraryChanges(node, rules).filter(({ kind }) => kind === "enterJoint");
   if (changes.length === 0) return null;
 
   const old = membershipOf(node, rules);
-  if (!dice.happens(sometimes)) {
-    const change = dice.pick(changes);
+  if (!random.happens(sometimes)) {
+    const change = random.pick(changes);
     return { change, informed: applyConfChange(old, change).voters };
   }
 
@@ -146,19 +146,19 @@ function pickDivision(nemesis: Nemesis, leader: NodeId) {
     const informed = listBareMajority(each);
     return hasQuorum(old, (id) => !informed.includes(id));
   });
-  const change = dice.pick(risky.length > 0 ? risky : changes);
+  const change = random.pick(risky.length > 0 ? risky : changes);
   return { change, informed: listBareMajority(change) };
 }
 
 /** Lets one side of a division commit an entry, under the old leader or a new one. */
 function tryToCommitWithin(nemesis: Nemesis, side: readonly NodeId[], leader: NodeId): void {
-  const { dice, rules } = nemesis;
-  const member = side.includes(leader) && dice.happens(sometimes) ? leader : dice.pick(side);
-  if (member === leader && dice.happens(sometimes)) {
+  const { random, rules } = nemesis;
+  const member = side.includes(leader) && random.happens(sometimes) ? leader : random.pick(side);
+  if (member === leader && random.happens(sometimes)) {
     nemesis.act("propose", leader);
   } else {
     // If the pre-votes were always divided too, they would mask a bug in the count of the real votes.
-    const preVoters = dice.happens(sometimes) ? side : rules.members;
+    const preVoters = random.happens(sometimes) ? side : rules.members;
     elect(nemesis, member, side, preVoters);
   }
   nemesis.flush((message) => isWithin(side, message));

@@ -11,7 +11,7 @@
 
 import { countBy, remove } from "es-toolkit";
 
-import type { Dice } from "#checker/methods/dice.ts";
+import type { Random } from "#checker/methods/random.ts";
 import type { NodeId } from "#model/raft/ids.ts";
 import { isElectionType, isMessageType, type Message } from "#model/raft/message.ts";
 
@@ -57,8 +57,8 @@ export class Network {
   }
 
   /** Like {@link takeOldest}, but for any pending message. */
-  takeRandom(dice: Dice): Message {
-    return dice.take(this.#pending);
+  takeRandom(random: Random): Message {
+    return random.take(this.#pending);
   }
 
   /** Removes the delayed messages that pass a test, and returns them. */
@@ -86,13 +86,13 @@ export class Network {
    * Loses delayed messages until few enough are left. Of two random ones, it loses the one of the more
    * common type, because some bugs need an old message of an uncommon type.
    */
-  loseExcessMessages(dice: Dice): void {
+  loseExcessMessages(random: Random): void {
     const delayed = this.#delayed;
     if (delayed.length <= maxRemembered) return;
     const counts = countBy(delayed, ({ type }) => type);
     while (delayed.length > maxRemembered) {
-      const i = dice.roll(delayed.length);
-      const j = dice.roll(delayed.length);
+      const i = random.drawInteger(delayed.length);
+      const j = random.drawInteger(delayed.length);
       delayed.splice(counts[delayed[i]!.type] > counts[delayed[j]!.type] ? i : j, 1);
     }
   }

@@ -6,7 +6,7 @@
 
 import { partition } from "es-toolkit";
 
-import { rarely, sometimes, type Dice } from "#checker/methods/dice.ts";
+import { rarely, sometimes, type Random } from "#checker/methods/random.ts";
 import { listArbitraryChanges } from "#model/cluster/membership-changes.ts";
 import { listOwnInputs } from "#model/cluster/own-inputs.ts";
 import type { NodeId } from "#model/raft/ids.ts";
@@ -18,7 +18,7 @@ import { isRequestMove, type RequestMove } from "./profile.ts";
 const maxBurst = 6;
 
 export function request(nemesis: Nemesis, kind: RequestMove, member: NodeId): void {
-  const { dice, rules, draw } = nemesis;
+  const { random, rules, draw } = nemesis;
   const node = nemesis.node(member);
   switch (kind) {
     case "read":
@@ -30,25 +30,25 @@ export function request(nemesis: Nemesis, kind: RequestMove, member: NodeId): vo
       return repeatUpTo(rules.electionTick, nemesis, kind, member);
 
     case "propose":
-      return repeatUpTo(dice.happens(rarely) ? maxBurst : 1, nemesis, kind, member);
+      return repeatUpTo(random.happens(rarely) ? maxBurst : 1, nemesis, kind, member);
 
     case "timeout":
       reportSomeSnapshots(nemesis, member);
       return nemesis.act(kind, member);
 
     case "transfer":
-      return nemesis.apply({ kind, member, draw, to: dice.pick(rules.members) });
+      return nemesis.apply({ kind, member, draw, to: random.pick(rules.members) });
 
     case "input": {
       const inputs = listOwnInputs(rules, member);
       if (inputs.length === 0) return;
-      return nemesis.apply({ kind, member, draw, input: dice.pick(inputs) });
+      return nemesis.apply({ kind, member, draw, input: random.pick(inputs) });
     }
 
     case "change": {
       const changes = listArbitraryChanges(node, rules);
       if (changes.length === 0) return;
-      return nemesis.apply({ kind, member, draw, change: pickChange(changes, dice) });
+      return nemesis.apply({ kind, member, draw, change: pickChange(changes, random) });
     }
 
     case "pauseApply":
@@ -58,7 +58,8 @@ export function request(nemesis: Nemesis, kind: RequestMove, member: NodeId): vo
       // A member has `disk` only once that has stalled.
       if (node.disk) return nemesis.losePower(member);
       nemesis.act(kind, member);
-      if (dice.happens(sometimes)) nemesis.act(dice.pick(["propose", "timeout"] as const), member);
+      if (random.happens(sometimes))
+        nemesis.act(random.pick(["propose", "timeout"] as const), member);
       return;
 
     default:
@@ -68,26 +69,33 @@ export function request(nemesis: Nemesis, kind: RequestMove, member: NodeId): vo
 
 /** Draws a move from the profile. If that begins with a request, the member gets it. */
 export function interrupt(nemesis: Nemesis, member: NodeId): void {
-  const move = nemesis.dice.pick(nemesis.profile.moves);
+  const move = nemesis.random.pick(nemesis.profile.moves);
   if (isRequestMove(move)) request(nemesis, move, member);
 }
 
 /** Picks a single change as often as a step of joint consensus, however many of each there are. */
-export function pickChange(changes: readonly ConfChange[], dice: Dice): ConfChange {
+export function pickChange(changes: readonly ConfChange[], random: Random): ConfChange {
   const [single, joint] = partition(changes, (change) => "member" in change);
-  const isJoint = joint.length > 0 && (single.length === 0 || dice.happens(sometimes));
-  return dice.pick<ConfChange>(isJoint ? joint : single);
+  const isJoint = joint.length > 0 && (single.length === 0 || random.happens(sometimes));
+  return random.pick<ConfChange>(isJoint ? joint : single);
 }
 
 function repeatUpTo(most: number, nemesis: Nemesis, kind: "tick" | "propose", member: NodeId) {
-  for (let left = 1 + nemesis.dice.roll(most); left > 0; left -= 1) nemesis.act(kind, member);
+  for (let left = 1 + nemesis.random.drawInteger(most); left > 0; left -= 1)
+    nemesis.act(kind, member);
 }
 
 /** Tells a leader how some of its snapshots have fared. Until then, it sends those peers no entries. */
 function reportSomeSnapshots(nemesis: Nemesis, member: NodeId): void {
-  const { dice, draw } = nemesis;
+  const { random, draw } = nemesis;
   for (const { id: to, state } of nemesis.node(member).progress) {
-    if (state !== "snapshot" || !dice.happens(sometimes)) continue;
-    nemesis.apply({ kind: "reportSnapshot", member, draw, to, hasFailed: dice.happens(sometimes) });
+    if (state !== "snapshot" || !random.happens(sometimes)) continue;
+    nemesis.apply({
+      kind: "reportSnapshot",
+      member,
+      draw,
+      to,
+      hasFailed: random.happens(sometimes),
+    });
   }
 }

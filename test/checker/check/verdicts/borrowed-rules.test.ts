@@ -6,7 +6,7 @@ import { range } from "es-toolkit";
 import { expect, test } from "vitest";
 
 import { runReplayCommand } from "#checker/cli/commands/replay.ts";
-import { Dice } from "#checker/methods/dice.ts";
+import { Random } from "#checker/methods/random.ts";
 import { drawStart } from "#checker/methods/sampling/starts.ts";
 import type { ModelOptions } from "#checker/options/schema.ts";
 import { resolveModelOptions, resolveVariant } from "#checker/options/setup.ts";
@@ -64,9 +64,9 @@ test("the random search changes the membership only from etcd 3.4 on", () => {
   const old = resolveVariant("etcd-3.3");
   function countChanging(name: string): number {
     const { setup, scope } = resolveWholeSample(name);
-    const dice = new Dice(1);
+    const random = new Random(1);
     return range(20)
-      .map((i) => drawStart({ ...scope, setup }, dice, i % 2 === 0).setup.scenario)
+      .map((i) => drawStart({ ...scope, setup }, random, i % 2 === 0).setup.scenario)
       .filter((scenario) => findBorrowedRules({ variant: old, scenario }) !== null).length;
   }
   expect(countChanging("etcd-3.3")).toBe(0);

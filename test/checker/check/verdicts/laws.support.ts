@@ -6,8 +6,8 @@ import { join } from "node:path";
 import fc from "fast-check";
 
 import type { ModelOptions } from "#checker/api.ts";
+import { Random } from "#checker/methods/random.ts";
 import { buildModel } from "#checker/options/setup.ts";
-import { Dice } from "#checker/methods/dice.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import type { InputWithoutTimeoutDraws } from "#model/raft/inputs.ts";
 import type { Message } from "#model/raft/message.ts";
@@ -57,7 +57,7 @@ const inSmallScenario = (variants: fc.Arbitrary<string>): fc.Arbitrary<SmallMode
   fc
     .tuple(variants, fc.nat())
     .map(([variant, seed]): SmallModel => {
-      const { document, options } = generateScenario(new Dice(seed), variant);
+      const { document, options } = generateScenario(new Random(seed), variant);
       return { variant, scenario: { ...header, ...document }, ...options };
     })
     .filter(({ network }) => network !== "async")

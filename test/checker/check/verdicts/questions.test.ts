@@ -5,7 +5,7 @@ import { expect } from "vitest";
 
 import { formatBounds } from "#checker/check/bounds.ts";
 import type { CheckOptions } from "#checker/check/check-options.ts";
-import { Dice } from "#checker/methods/dice.ts";
+import { Random } from "#checker/methods/random.ts";
 import { walkRandomly } from "#checker/methods/sampling/walks.ts";
 import { resolveModelOptions } from "#checker/options/setup.ts";
 import { loadVariantSteps } from "#checker/variants/load.ts";
@@ -164,7 +164,7 @@ slowDescribe("a restart loses all that is not durable", () => {
   const names = ["pass/designs", "fail/designs", "unknown"].flatMap(listCases);
 
   extendedTest("no design's restart depends on its volatile state", (context) => {
-    const dice = new Dice(getTestSeed(context));
+    const random = new Random(getTestSeed(context));
     let compared = 0;
     for (const name of names) {
       const setup = resolveModelOptions(findCase(name), {
@@ -176,7 +176,7 @@ slowDescribe("a restart loses all that is not durable", () => {
       const cluster = createUnreducedCluster(setup);
       const { checked } = loadVariantSteps(setup.variant);
       const input = { kind: "restart", advance: 0, draws: [3, 3, 3, 3] } as const;
-      for (const { action, after } of walkRandomly(startPath(cluster), dice, 50)) {
+      for (const { action, after } of walkRandomly(startPath(cluster), random, 50)) {
         const { node } = after.localStates[action.member - 1]!;
         if (node.own === undefined || !node.timeout) continue;
         const [kept, lost] = [node, omit(node, ["own"])].map((each) =>

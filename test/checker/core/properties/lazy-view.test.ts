@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 
 import { viewLazily } from "#checker/core/properties/lazy-view.ts";
 import { toStrictMemberView } from "#checker/core/properties/views.ts";
-import { Dice } from "#checker/methods/dice.ts";
+import { Random } from "#checker/methods/random.ts";
 import { walkRandomly } from "#checker/methods/sampling/walks.ts";
 import { resolveModelOptions } from "#checker/options/setup.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
@@ -17,7 +17,7 @@ test.for(["rejoin", "replace-member", "reads"])(
   "a lazy view has the same fields and values as the whole view in %s",
   (scenario, context) => {
     const cluster = createUnreducedCluster(resolveModelOptions("etcd-3.6", { scenario }));
-    const steps = [...walkRandomly(startPath(cluster), new Dice(getTestSeed(context)), 30)];
+    const steps = [...walkRandomly(startPath(cluster), new Random(getTestSeed(context)), 30)];
     expect(steps.length).toBeGreaterThan(0);
 
     for (const member of steps.flatMap(({ after }) => after.localStates)) {

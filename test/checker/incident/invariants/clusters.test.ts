@@ -7,12 +7,12 @@ import { range } from "es-toolkit";
 import { expect, test } from "vitest";
 
 import { findInvariantViolationsInLogs } from "#checker/incident/invariants/log-invariants.ts";
-import type { LogHistory, MemberHistory, RaftLogLine } from "#traces/logs/history/history.ts";
+import { Random } from "#checker/methods/random.ts";
+import { readLogHistoryOrThrow } from "#test/checker/incident/helpers.ts";
 import { readRecordedClusterRuns } from "#test/support/recorded-clusters.ts";
 import { extendedTest, slowTest } from "#test/support/suite.ts";
-import { readLogHistoryOrThrow } from "#test/checker/incident/helpers.ts";
+import type { LogHistory, MemberHistory, RaftLogLine } from "#traces/logs/history/history.ts";
 import { generateRandomClusterLogs } from "./random-history.ts";
-import { Dice } from "#checker/methods/dice.ts";
 
 type Transform = (raft: readonly RaftLogLine[], random: () => number) => readonly RaftLogLine[];
 
@@ -26,7 +26,7 @@ const transforms: Readonly<Record<string, Transform>> = {
 };
 
 const transformLogs = (history: LogHistory, transform: Transform, seed: number): LogHistory => {
-  const random = new Dice(seed).drawFraction;
+  const random = new Random(seed).drawFraction;
   const members = history.members.map((member): MemberHistory => ({
     ...member,
     raft: transform(member.raft, random),

@@ -1,19 +1,19 @@
 /** Generates Raft logs from seeded random executions of the model. */
 
-import { createNode } from "#model/raft/restart.ts";
+import { Random } from "#checker/methods/random.ts";
 import { asLogIndex, noNode, asNodeId, asTerm, type NodeId } from "#model/raft/ids.ts";
-import type { NodeState } from "#model/raft/node.ts";
 import type { NodeInput } from "#model/raft/inputs.ts";
-import type { Message } from "#model/raft/message.ts";
-import type { RaftRules } from "#model/raft/rules.ts";
 import { compactLog } from "#model/raft/membership.ts";
+import type { Message } from "#model/raft/message.ts";
+import type { NodeState } from "#model/raft/node.ts";
+import { createNode } from "#model/raft/restart.ts";
+import type { RaftRules } from "#model/raft/rules.ts";
 import { createSnapshotStatusMessage } from "#model/raft/step.ts";
+import { getVariantByName } from "#test/checker/incident/helpers.ts";
+import { stepOrDefer } from "#test/support/deferring-step.ts";
+import { createMutantStep } from "#test/support/mutants.ts";
 import { formatRaftEventAsLogLine, parseRaftLine } from "#traces/format/raft-lines.ts";
 import type { LogHistory, RaftLogLine } from "#traces/logs/history/history.ts";
-import { getVariantByName } from "#test/checker/incident/helpers.ts";
-import { createMutantStep } from "#test/support/mutants.ts";
-import { Dice } from "#checker/methods/dice.ts";
-import { stepOrDefer } from "#test/support/deferring-step.ts";
 
 const ids = ["a1", "b2", "c3", "d4", "e5"];
 const electionTick = 5;
@@ -41,7 +41,7 @@ export function generateRandomClusterLogs(
   seed: number,
   steps: number,
 ): LogHistory {
-  const random = new Dice(seed).drawFraction;
+  const random = new Random(seed).drawFraction;
   const cluster = createCluster(variant, 3);
   for (const [processIndex, id] of ids.slice(0, 3).entries()) {
     const emptyState = "peers: [], term: 0, commit: 0, applied: 0, lastindex: 0, lastterm: 0";
@@ -61,7 +61,7 @@ export function generateMembershipChangeLogs(
   seed: number,
   steps: number,
 ): LogHistory {
-  const random = new Dice(seed).drawFraction;
+  const random = new Random(seed).drawFraction;
   const cluster = createCluster(variant, 5);
   const restart: NodeInput = { kind: "restart", advance: 0, draws: "open" };
   for (const processIndex of cluster.nodes.keys())

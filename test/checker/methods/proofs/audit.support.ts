@@ -4,6 +4,6 @@ import { SimulationAudit } from "#checker/methods/proofs/any-network/simulation-
 
 /** Watches the next proof of safety. The returned function counts the concrete steps that it has audited. */
 export function watchAudit(): () => number {
-  const tests = vi.spyOn(SimulationAudit.prototype, "testMadeUpSteps").mockClear();
+  const tests = vi.spyOn(SimulationAudit.prototype, "testGeneratedSteps").mockClear();
   return () => (tests.mock.contexts.at(-1) as SimulationAudit).steps;
 }

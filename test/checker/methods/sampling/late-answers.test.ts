@@ -3,7 +3,7 @@
 import { countBy, range } from "es-toolkit";
 import { expect, test } from "vitest";
 
-import { Dice } from "#checker/methods/dice.ts";
+import { Random } from "#checker/methods/random.ts";
 import { moveOnBeforeAnswer } from "#checker/methods/sampling/nemesis/deliveries.ts";
 import { generateExecutions } from "#checker/methods/sampling/nemesis/moves.ts";
 import { Nemesis } from "#checker/methods/sampling/nemesis/nemesis.ts";
@@ -66,9 +66,9 @@ test.for(["MsgPreVoteResp", "MsgVoteResp", "MsgReadIndexResp", "MsgOfAModule"])(
       stepNodeUnfrozen,
       [],
     );
-    const dice = new Dice(getTestSeed(context));
+    const random = new Random(getTestSeed(context));
     const firstActions = range(2000).map(() => {
-      const nemesis = new Nemesis(runner, dice);
+      const nemesis = new Nemesis(runner, random);
       moveOnBeforeAnswer(nemesis, buildMessage(type as MessageType));
       return nemesis.execution.schedule[0]?.kind;
     });

@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 
 import type { ConcreteTimeoutStepFunction } from "#checker/core/variant-steps/step-call.ts";
-import { Dice } from "#checker/methods/dice.ts";
+import { Random } from "#checker/methods/random.ts";
 import { LeaseDetector } from "#checker/methods/sampling/leases/lease-detector.ts";
 import { Nemesis } from "#checker/methods/sampling/nemesis/nemesis.ts";
 import { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
@@ -21,7 +21,7 @@ function findLease(indexes: readonly number[]) {
     };
   };
   const setup = buildModel("etcd-3.6", { scenario: "reads" });
-  const nemesis = new Nemesis(new ScheduleRunner({ setup, draw: 0 }, step, []), new Dice(1));
+  const nemesis = new Nemesis(new ScheduleRunner({ setup, draw: 0 }, step, []), new Random(1));
   return new LeaseDetector(step).findLease(nemesis, nemesis.rules.members[0]!);
 }
 

@@ -1,5 +1,5 @@
 /**
- * Makes up concrete steps for simulation-audit.ts. Each starts from a node of the term-by-term search, and
+ * Generates concrete steps for simulation-audit.ts. Each starts from a node of the term-by-term search, and
  * fills in at random what the abstraction omits: member IDs, terms and the distances between them, timers, flow
  * control, rejected votes and a module's own state.
  *
@@ -12,6 +12,8 @@
 
 import { groupBy } from "es-toolkit";
 
+import type { StepFunctionCall } from "#checker/core/variant-steps/step-call.ts";
+import { sometimes, type Random } from "#checker/methods/random.ts";
 import { incrementIndex, type Term } from "#model/raft/ids.ts";
 import { withTimeoutDraws } from "#model/raft/inputs.ts";
 import { lastIndex, lastIndexOfEntries } from "#model/raft/log.ts";
@@ -24,8 +26,6 @@ import {
   relabelNode,
   type MemberPermutation,
 } from "#model/reductions/relabel.ts";
-import type { StepFunctionCall } from "#checker/core/variant-steps/step-call.ts";
-import { sometimes, type Dice } from "#checker/methods/dice.ts";
 import { copyTimers, kindOf, type AbstractProtocol } from "./abstract-protocol.ts";
 import { listLogTerms } from "./counterpart.ts";
 import type { Cuts } from "./cuts.ts";
@@ -55,7 +55,7 @@ const anyTermOffsets = [-2, -1, 0, 0, 0, 1, 1, 2];
 /** Half of the steps have a term below this. */
 const smallTermLimit = 200;
 
-export class StepInventor {
+export class StepGenerator {
   readonly #realCallsByRole = new Map<string, StepFunctionCall[]>();
   /** The messages of the random executions, by type and by whether they reject. */
   readonly #realMessagesByKind = new Map<string, Message[]>();
@@ -64,7 +64,7 @@ export class StepInventor {
     private readonly protocol: AbstractProtocol,
     private readonly cuts: Cuts,
     private readonly notableTerms: readonly number[],
-    private readonly dice: Dice,
+    private readonly random: Random,
   ) {}
 
   /** Keeps the timers of a real step, and those of its messages that fit the short logs of the search. */
@@ -90,7 +90,8 @@ export class StepInventor {
     const nodesByRole = Object.values(groupBy(nodesInTerm, ({ role }) => role));
     const messagesByKind = [...this.#realMessagesByKind.values()];
 
-    const pickOfAnyKind = <Item>(kinds: Item[][]): Item => this.dice.pick(this.dice.pick(kinds));
+    const pickOfAnyKind = <Item>(kinds: Item[][]): Item =>
+      this.random.pick(this.random.pick(kinds));
     for (;;) {
       yield this.#makeConcrete(pickOfAnyKind(stepsByKind));
       if (messagesByKind.length === 0) continue;
@@ -103,37 +104,37 @@ export class StepInventor {
 
   /** Turns a real message into one for an abstract node, in a term in which the search does not deliver it. */
   #readdress(real: Message, receiver: NodeState): Message {
-    const { dice } = this;
+    const { random } = this;
     // Of a rival's vote requests, the search delivers only two stand-ins.
     const isOmittedInAnyTerm = isAssumedAlwaysInFlight(real) || real.type === "MsgVote";
-    const offset = dice.pick(isOmittedInAnyTerm ? anyTermOffsets : otherTermOffsets);
+    const offset = random.pick(isOmittedInAnyTerm ? anyTermOffsets : otherTermOffsets);
     const term = currentTermPlaceholder + offset;
 
     // The message's entries of earlier terms get consecutive terms. These either begin at 1 or 2, as in
     // the log of an abstract node, so that they may match it, or they end just below the message's term.
     const earlier = listLogTerms([], [real]).filter((logTerm) => logTerm < real.term);
-    const first = dice.roll(2) === 0 ? 1 + dice.roll(2) : term - earlier.length;
+    const first = random.drawInteger(2) === 0 ? 1 + random.drawInteger(2) : term - earlier.length;
     const message = relabelMessage(real, {
       termOf: () => term,
       entryTermOf: (logTerm) => (logTerm < real.term ? first + earlier.indexOf(logTerm) : term),
     });
 
-    const from = dice.pick(listPeerIds(receiver, this.protocol.rules));
+    const from = random.pick(listPeerIds(receiver, this.protocol.rules));
     return Object.assign(message, { from, to: receiver.id });
   }
 
   /** Fills in what an abstract step omits, and runs the result. */
   #makeConcrete(abstract: AbstractNodeInput): NamedCall {
-    const { protocol, dice } = this;
+    const { protocol, random } = this;
     // No random execution may have elected a leader, but each has a follower.
     const realCalls =
       this.#realCallsByRole.get(abstract.node.role) ?? this.#realCallsByRole.get("follower")!;
-    const real = dice.pick(realCalls);
+    const real = random.pick(realCalls);
     const termOf = this.#chooseTerms(abstract);
-    const ids = dice.pick(protocol.renamings);
+    const ids = random.pick(protocol.renamings);
     const relabeling = { permutation: ids, termOf, entryTermOf: termOf };
 
-    const timers = dice.happens(sometimes)
+    const timers = random.happens(sometimes)
       ? real.node
       : chooseTimers(real, (range) => this.#pickIn(range));
     const node = copyTimers(timers, relabelNode(abstract.node, relabeling));
@@ -143,21 +144,22 @@ export class StepInventor {
     if (node.role === "candidate" || node.role === "preCandidate")
       node.votes = this.#chooseVotes(node);
     // Prefer the latest value, so that a counter gets higher than in any of the executions.
-    const own = dice.roll(4) === 0 ? protocol.ownValues.at(-1) : dice.pick(protocol.ownValues);
+    const own =
+      random.drawInteger(4) === 0 ? protocol.ownValues.at(-1) : random.pick(protocol.ownValues);
     if (own !== undefined) node.own = own;
 
-    const request = this.cuts.toAnyInput(abstract.input, dice);
+    const request = this.cuts.toAnyInput(abstract.input, random);
     const { electionTick } = real.rules;
     const draws = real.input.draws.map(() => this.#pickIn([electionTick, 2 * electionTick - 1]));
     const input = relabelInput(withTimeoutDraws(request, draws), relabeling);
-    const result = protocol.runMadeUpStep(node, input, real.rules);
+    const result = protocol.runGeneratedStep(node, input, real.rules);
     return { call: { node, input, rules: real.rules, result }, ids };
   }
 
   /** Prefers the ends of the range, since a rule about a timer is usually a threshold. */
   #pickIn([lowest, highest]: Range): number {
-    const any = lowest + this.dice.roll(highest - lowest + 1);
-    return this.dice.pick([lowest, any, any, highest, highest]);
+    const any = lowest + this.random.drawInteger(highest - lowest + 1);
+    return this.random.pick([lowest, any, any, highest, highest]);
   }
 
   /**
@@ -165,7 +167,7 @@ export class StepInventor {
    * notable or a small term, so that the others lie on both sides of it.
    */
   #chooseTerms({ node, input }: AbstractNodeInput): (term: Term) => number {
-    const { dice } = this;
+    const { random } = this;
     const received = input.kind === "deliver" ? [input.message] : [];
     // A local message has term 0, which is never replaced.
     const messageTerm = received[0]?.term || node.term;
@@ -174,40 +176,43 @@ export class StepInventor {
     const spaced = new Map<Term, number>();
     let last = 0;
     for (const term of new Set(terms)) {
-      last += dice.pick(termDistances);
+      last += random.pick(termDistances);
       spaced.set(term, last);
     }
 
-    const anchor = dice.roll(2) === 0 ? dice.pick(this.notableTerms) : dice.roll(smallTermLimit);
-    const shift = Math.max(0, anchor - spaced.get(dice.pick(terms))!);
+    const anchor =
+      random.drawInteger(2) === 0
+        ? random.pick(this.notableTerms)
+        : random.drawInteger(smallTermLimit);
+    const shift = Math.max(0, anchor - spaced.get(random.pick(terms))!);
     return (term) => spaced.get(term)! + shift;
   }
 
   #chooseFlowControl(peer: PeerProgress, { log }: NodeState): PeerProgress {
-    const { dice } = this;
+    const { random } = this;
     const unacknowledged = this.cuts.starts.filter(
       (index) => index > peer.match && index <= lastIndex(log),
     );
-    const sent = dice.pick([peer.match, ...unacknowledged]);
-    const isReplicating = dice.roll(2) === 0;
+    const sent = random.pick([peer.match, ...unacknowledged]);
+    const isReplicating = random.drawInteger(2) === 0;
     return copyProgress(peer, {
       state: isReplicating ? "replicate" : "probe",
       next: incrementIndex(sent),
-      paused: !isReplicating && dice.roll(2) === 0,
-      recentActive: dice.roll(2) === 0,
+      paused: !isReplicating && random.drawInteger(2) === 0,
+      recentActive: random.drawInteger(2) === 0,
       inflights: isReplicating && sent > peer.match ? [sent] : [],
     });
   }
 
   /** Adds the responses that the abstraction erases: rejections, and all pre-votes. */
   #chooseVotes({ id, role, votes }: NodeState): NodeState["votes"] {
-    const { dice } = this;
+    const { random } = this;
     return this.protocol.rules.members.flatMap((from) => {
       const vote = votes.find((known) => known.from === from);
       if (vote !== undefined) return vote;
       if (from === id) return role === "preCandidate" ? { from, granted: true } : [];
-      if (dice.roll(3) !== 0) return [];
-      return { from, granted: role === "preCandidate" && dice.roll(2) === 0 };
+      if (random.drawInteger(3) !== 0) return [];
+      return { from, granted: role === "preCandidate" && random.drawInteger(2) === 0 };
     });
   }
 }

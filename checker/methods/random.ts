@@ -6,7 +6,7 @@ import { xoroshiro128plus } from "pure-rand/generator/xoroshiro128plus";
 export const [rarely, sometimes, usually] = [20, 50, 80];
 
 /** Makes pseudorandom choices that depend only on a 32-bit seed. */
-export class Dice {
+export class Random {
   readonly #generator;
 
   constructor(seed: number) {
@@ -19,17 +19,17 @@ export class Dice {
   readonly drawFraction = (): number => uniformFloat32(this.#generator);
 
   /** Returns an integer from 0 to `count - 1`. */
-  roll(count: number): number {
+  drawInteger(count: number): number {
     return uniformInt(this.#generator, 0, count - 1);
   }
 
   /** It draws nothing for 0, so a fault that is switched off does not change what a seed selects. */
   happens(percent: number): boolean {
-    return percent > 0 && this.roll(100) < percent;
+    return percent > 0 && this.drawInteger(100) < percent;
   }
 
   pick<Item>(items: readonly Item[]): Item {
-    return items[this.roll(items.length)]!;
+    return items[this.drawInteger(items.length)]!;
   }
 
   shuffle<Item>(items: readonly Item[]): Item[] {
@@ -39,6 +39,6 @@ export class Dice {
 
   /** Removes an item from a list that is not empty, and returns it. */
   take<Item>(items: Item[]): Item {
-    return items.splice(this.roll(items.length), 1)[0]!;
+    return items.splice(this.drawInteger(items.length), 1)[0]!;
   }
 }
