@@ -5,8 +5,8 @@ import type { Limits } from "#checker/core/explore/limits.ts";
 import { claimViolation, isViolated } from "#checker/core/findings/finding.ts";
 import { noPanicInvariant } from "#checker/core/properties/invariants.ts";
 import { baseComparison } from "#checker/core/properties/properties.ts";
+import { compareWithBase } from "#checker/methods/comparison/compare.ts";
 import type { AgainstBaseScope } from "#checker/methods/scopes.ts";
-import { compareWithBase } from "#checker/methods/stories/compare.ts";
 import { runWithoutCoverage } from "#checker/variants/coverage.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { listBounds, withSizes } from "./bounds.ts";
@@ -47,7 +47,7 @@ export async function runComparison(
   }
 
   const { comparison, comparedSizes, example } = outcome;
-  if (comparison.stories === 0)
+  if (comparison.cases === 0)
     return [{ ...common, verdict: "unknown", reason: "no cluster settled under one leader" }];
   const result = {
     ...common,

@@ -76,7 +76,7 @@ export interface LatencyScope extends Pick<Sampling, "seed" | "effort"> {
 }
 
 /**
- * Pairs of runs, one of a change and one of its base, with the timers of `setup` (see stories/). It concerns
+ * Pairs of runs, one of a change and one of its base, with the timers of `setup` (see comparison/). It concerns
  * two models and decides no property, so it is not the scope of any method.
  */
 export interface AgainstBaseScope extends Omit<LatencyScope, "kind"> {

@@ -9,7 +9,7 @@ import { compact, uniq } from "es-toolkit";
 
 import { formatBounds } from "#checker/check/bounds.ts";
 import type { Result, Row } from "#checker/check/result.ts";
-import type { Comparison, Difference, Measure } from "#checker/methods/stories/figures.ts";
+import type { Comparison, Difference, Measure } from "#checker/methods/comparison/figures.ts";
 import { formatList, formatWithThousandsSeparators as formatCount } from "#traces/util/format.ts";
 
 export const findComparison = ({ results, besideBase }: Row): Result | undefined =>
@@ -31,12 +31,12 @@ export const comparedFigures = formatList(uniq(Object.values(figureNames)), "or"
 
 /** Gives the largest loss and the largest gain. If the user has not asked for the comparison, one is enough. */
 export function describeComparison({ comparison, bounds }: Result, isAsked = true) {
-  const { differences, stories } = comparison!;
+  const { differences, cases } = comparison!;
   const [loss, gain] = ["worse", "better"].map((wanted) =>
     differences.find(({ direction }) => direction === wanted),
   );
   const gaps = describeGaps(comparison!);
-  // An undecided story may hide a loss, so "better" must mention it.
+  // An undecided case may hide a loss, so "better" must mention it.
   const largest = loss ?? (gaps.length === 0 ? gain : undefined);
   if (!isAsked && largest !== undefined)
     return { status: largest.direction, text: describeDifference(largest, "simulated, ") };
@@ -49,7 +49,7 @@ export function describeComparison({ comparison, bounds }: Result, isAsked = tru
   }
 
   const sizes = formatBounds({ members: bounds!.members! });
-  const extent = [`${formatCount(stories)} simulated stories with ${sizes}`, ...gaps].join("; ");
+  const extent = [`${formatCount(cases)} simulated cases with ${sizes}`, ...gaps].join("; ");
   const scope = `in ${comparedFigures}, over ${extent}. Messages and snapshots were not counted`;
   if (gain === undefined) return { status: "no worse", text: scope };
   return { status: "better", text: `${describeMeans(gain)}. No worse ${scope}` };
@@ -65,18 +65,16 @@ export const listComparisonDetails = (comparison: Comparison): string[] => [
 ];
 
 export const describeExtent = (comparison: Comparison): string =>
-  [`${formatCount(comparison.stories)} stories were compared`, ...describeGaps(comparison)].join(
-    "; ",
-  );
+  [`${formatCount(comparison.cases)} cases were compared`, ...describeGaps(comparison)].join("; ");
 
-function describeGaps({ untoldStories, undecidedStories }: Comparison): string[] {
-  const open = untoldStories + undecidedStories;
+function describeGaps({ untriedCases, undecidedCases }: Comparison): string[] {
+  const open = untriedCases + undecidedCases;
   return open === 0 ? [] : [`${formatCount(open)} undecided, which a higher --effort may decide`];
 }
 
 /** Returns a text such as "if the leader crashes, a write takes 3.3 s instead of 2.1 s (3 members)". */
 export const describeDifference = (difference: Difference, basis = ""): string =>
-  `if ${difference.story}, ${describeFigures(difference)} (${basis}${difference.members} members)`;
+  `if ${difference.description}, ${describeFigures(difference)} (${basis}${difference.members} members)`;
 
 const subjects: Record<Exclude<Measure, "elections" | "failedTransfers">, string> = {
   read: "a read",

@@ -173,12 +173,15 @@ function SearchLines({ row }: { readonly row: Row }) {
   );
 }
 
-/** Has a row for each story in which a change differs from its base. The largest loss comes first. */
+/** Has a row for each case in which a change differs from its base. The largest loss comes first. */
 function Differences({ row, pages }: { readonly row: Row; readonly pages: Pages }) {
   const { comparison, trace, bounds } = findComparison(row) ?? {};
   if (comparison === undefined || comparison.differences.length === 0) return null;
   const ranked = partition(comparison.differences, ({ direction }) => direction === "worse").flat();
-  const byStory = groupToMap(ranked, ({ story, members }) => `If ${story} (${members} members)`);
+  const byCase = groupToMap(
+    ranked,
+    ({ description, members }) => `If ${description} (${members} members)`,
+  );
   const page = trace && pages.get(trace);
   return (
     <section>
@@ -190,11 +193,11 @@ function Differences({ row, pages }: { readonly row: Row; readonly pages: Pages 
         {bounds!.latencyMs} ms. A difference is not repeated for other sizes of the cluster, unless
         it is twice as large there. {page && <a href={page}>A run with the largest loss</a>}
       </p>
-      <table class="verdicts by-story">
+      <table class="verdicts by-case">
         <tbody>
-          {[...byStory].map(([story, differences]) => (
+          {[...byCase].map(([description, differences]) => (
             <tr>
-              <th scope="row">{story}</th>
+              <th scope="row">{description}</th>
               <td>
                 {differences.map((each) => (
                   <div>

@@ -57,7 +57,7 @@ test.for<[string, ...Case]>([
   ["randomFaults: under random faults within its timing", searches.timedFaults(sample), {}, lease],
   ["randomFaults: after random faults", searches.faultsThenRecovery(sample)],
   ["randomStarts: from generated initial states", searches.generatedStarts("first")],
-  ["stories: against its base", searches.stories],
+  ["comparison: against its base", searches.baseComparison],
   ["everydayFault: if mn-0 stays down", faults.memberDown],
   ["everydayFault: if mn-0 and sn-4 stay down", faults.memberDown, { members: 5 }],
   ["everydayFault: if sn-2 stays down and messages are late", faults.splitVotes],
@@ -204,7 +204,7 @@ test.for<[string, object, ...Case]>([
     searches.builtIn("bootstrap"),
     { electionTick: 3 },
   ],
-  ["stories are told with etcd's timers", { electionTick: 10, tickMs: 100 }, searches.stories],
+  ["cases are run with etcd's timers", { electionTick: 10, tickMs: 100 }, searches.baseComparison],
 ])("in the scenario of a search, %s", ([, expected, ...given]) => {
   expect(findFirst(given).setup.scenario).toMatchObject(expected);
 });
@@ -259,21 +259,21 @@ test.for<[string, object, ...Case]>([
     searches.simulation(2),
     { scenario: "rejoin", effort: 3 },
   ],
-  ["a message takes a tenth of the timeout", { latencyMs: 100 }, searches.stories],
+  ["a message takes a tenth of the timeout", { latencyMs: 100 }, searches.baseComparison],
   [
     "a latency is rounded up",
     { latencyMs: 3 },
-    searches.stories,
+    searches.baseComparison,
     { electionTick: 7, heartbeatInterval: 3 },
   ],
   [
     "a declared delay of 0 is approached",
     { latencyMs: 1 },
-    searches.stories,
+    searches.baseComparison,
     {},
     toVariant(defineModule({ timing: { skew: 1, delay: 0 } })),
   ],
-  ["the user's latency prevails", { latencyMs: 0 }, searches.stories, { latency: 0 }],
+  ["the user's latency prevails", { latencyMs: 0 }, searches.baseComparison, { latency: 0 }],
 ])("in the scope of a search, %s", ([, expected, ...given]) => {
   expect(findFirst(given).scope).toMatchObject(expected);
 });
@@ -328,7 +328,7 @@ specify(
       "a proof needs no start": [stable, searches.anyState, {}, withoutStarts],
       "a comparison with the base has its own": [
         "BaseComparison",
-        searches.stories,
+        searches.baseComparison,
         {},
         withoutStarts,
       ],

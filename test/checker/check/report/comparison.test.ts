@@ -11,7 +11,7 @@ import { saveDirectory } from "#checker/check/report/files.ts";
 import { listDetails } from "#checker/check/report/remarks.ts";
 import { listSearchLines } from "#checker/check/report/search-lines.ts";
 import { formatCheckScreen } from "#checker/cli/output/check-screen.ts";
-import type { Difference } from "#checker/methods/stories/figures.ts";
+import type { Difference } from "#checker/methods/comparison/figures.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { buildRow, compare, mine, moveTo, passing, readExample, searched } from "./rows.ts";
 
@@ -21,7 +21,7 @@ const differ = (
   base: number,
   givenUp = 0,
 ): Difference => ({
-  story: `story of ${measure}`,
+  description: `case of ${measure}`,
   members: 3,
   measure,
   direction: mean > base ? "worse" : "better",
@@ -37,12 +37,12 @@ const [gain, loss, smallLoss] = [
   differ("catchUp", 300, 200),
 ];
 
-const compared = (differences: Difference[], untoldStories = 0) =>
+const compared = (differences: Difference[], untriedCases = 0) =>
   moveTo(
     "stories",
     searched("BaseComparison", "estimated", {
       bounds: { members: [2, 3], latencyMs: 100 },
-      comparison: { stories: 72, untoldStories, undecidedStories: 0, differences, firstStep: 9 },
+      comparison: { cases: 72, untriedCases, undecidedCases: 0, differences, firstStep: 9 },
     }),
   );
 
@@ -58,15 +58,15 @@ test.for([
 
 test.for([
   [
-    "worse | if story of write, a write takes 3.3 s instead of 2.1 s (simulated means, a latency of 100 ms, 3 members). Better: if story of read, a read takes 0.2 s instead of 2.1 s (simulated means, a latency of 100 ms, 3 members)",
+    "worse | if case of write, a write takes 3.3 s instead of 2.1 s (simulated means, a latency of 100 ms, 3 members). Better: if case of read, a read takes 0.2 s instead of 2.1 s (simulated means, a latency of 100 ms, 3 members)",
     compared([gain, loss, smallLoss]),
   ],
   [
-    "better | if story of read, a read takes 0.2 s instead of 2.1 s (simulated means, a latency of 100 ms, 3 members). No worse in waiting times, elections or failed transfers, over 72 simulated stories with 2 or 3 members. Messages and snapshots were not counted",
+    "better | if case of read, a read takes 0.2 s instead of 2.1 s (simulated means, a latency of 100 ms, 3 members). No worse in waiting times, elections or failed transfers, over 72 simulated cases with 2 or 3 members. Messages and snapshots were not counted",
     compared([gain]),
   ],
   [
-    "no worse | in waiting times, elections or failed transfers, over 72 simulated stories with 2 or 3 members; 7 undecided, which a higher --effort may decide. Messages and snapshots were not counted",
+    "no worse | in waiting times, elections or failed transfers, over 72 simulated cases with 2 or 3 members; 7 undecided, which a higher --effort may decide. Messages and snapshots were not counted",
     compared([], 7),
   ],
 ] as const)("the line says %s", ([expected, result]) => {
@@ -75,8 +75,8 @@ test.for([
 });
 
 test.for([
-  [/^if story of write, [^;]*members\)$/, compared([gain, loss], 7)],
-  [/^if story of read, .*\(simulated, 3 members\)$/, compared([gain])],
+  [/^if case of write, [^;]*members\)$/, compared([gain, loss], 7)],
+  [/^if case of read, .*\(simulated, 3 members\)$/, compared([gain])],
 ] as const)("the line of a comparison that was not asked for matches %s", ([expected, result]) => {
   const [line] = listSearchLines({ ...buildRow(mine, []), besideBase: [result] });
   expect(line!.text).toMatch(expected);
@@ -85,27 +85,27 @@ test.for([
 
 test("a comparison alone has a finding, and no verdict", () => {
   const row = buildRow(mine, [compared([loss])], { properties: ["BaseComparison"] });
-  const text = "mine is worse than etcd-3.4 in some stories. No property was checked.";
+  const text = "mine is worse than etcd-3.4 in some cases. No property was checked.";
   expect(stateHeadline([row])).toEqual({ text });
 });
 
 test("several comparisons alone have their figures, and no verdicts", () => {
   const row = buildRow(mine, [compared([loss])], { properties: ["BaseComparison"] });
   const screen = formatCheckScreen(compare(row, row), { elapsedMs: 0 });
-  expect(screen).toContain("mine is worse than etcd-3.4 in some stories: if story of write,");
+  expect(screen).toContain("mine is worse than etcd-3.4 in some cases: if case of write,");
   expect(screen).not.toContain("PASS");
 });
 
 test("the details list every difference", () => {
   const [details] = listDetails(buildRow(mine, [compared([loss, smallLoss])]));
   expect(details!.items.at(-1)).toBe(
-    "worse in 18 of 20 runs: if story of catchUp, catching up takes 0.3 s instead of 0.2 s (3 members)",
+    "worse in 18 of 20 runs: if case of catchUp, catching up takes 0.3 s instead of 0.2 s (3 members)",
   );
 });
 
-test("the page has a row for each story, the losses first, and links the run with the largest", async (context) => {
+test("the page has a row for each case, the losses first, and links the run with the largest", async (context) => {
   const directory = createTempDirectory(context);
-  const differences = [gain, loss, smallLoss, { ...smallLoss, story: loss.story }];
+  const differences = [gain, loss, smallLoss, { ...smallLoss, description: loss.description }];
   const besideBase = [{ ...compared(differences), trace: readExample("incident") }];
   const rows = [{ ...buildRow(mine, passing), besideBase }];
   const saved = await saveDirectory(rows, directory, (_, options) =>
@@ -116,5 +116,5 @@ test("the page has a row for each story, the losses first, and links the run wit
   expect(readFileSync(join(directory, "worse.html"), "utf8")).toContain("opens at 9");
   const page = readFileSync(join(directory, "index.html"), "utf8");
   expect(page).toContain('href="worse.html"');
-  expect(page.match(/(?<=If story of )\w+/g)).toEqual(["write", "catchUp", "read"]);
+  expect(page.match(/(?<=If case of )\w+/g)).toEqual(["write", "catchUp", "read"]);
 });

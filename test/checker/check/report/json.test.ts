@@ -164,7 +164,7 @@ test.for<[Partial<Result>, string]>([
 
 test("a simulation has its estimates, and its comparison with the base", () => {
   const result = simulated(1000);
-  const comparison = { stories: 9, untoldStories: 0, undecidedStories: 0, differences: [] };
+  const comparison = { cases: 9, untriedCases: 0, undecidedCases: 0, differences: [] };
   const report = buildReport([buildRow([{ ...result, comparison }])]);
   expect(report.results).toMatchObject([{ recovery: result.recovery, comparison }]);
   expect(parseDocument(checkReportSchema, JSON.stringify(report))).toMatchObject({ ok: true });

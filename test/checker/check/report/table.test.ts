@@ -121,7 +121,7 @@ test("the usual columns come first, in a fixed order", () => {
   );
 });
 
-test("the base shares the column of a named invariant, and the stories have none", () => {
+test("the base shares the column of a named invariant, and the cases have none", () => {
   const row = buildRow(mine, [safe], { properties: ["ElectionSafety"] });
   const besideBase = [moveTo("base", safe), moveTo("stories", simulated(1))];
   expect(tabulate([{ ...row, besideBase }]).titles).toEqual(["ElectionSafety"]);
@@ -338,7 +338,7 @@ test("the details have a section for each search and its bounds, unless the chec
     skipped("ElectionRounds"),
     notRun("NoPanic", afterEnd),
   ];
-  const comparison = { stories: 9, untoldStories: 0, undecidedStories: 0, differences: [] };
+  const comparison = { cases: 9, untriedCases: 0, undecidedCases: 0, differences: [] };
   const besideBase = [
     moveTo("base", { ...safe, bounds }),
     moveTo("stories", { ...safe, bounds, comparison }),
@@ -360,7 +360,7 @@ test("the details have a section for each search and its bounds, unless the chec
     { title: "etcd-3.4 in base", items: common },
     {
       title: "mine in stories",
-      items: [...common, "9 stories were compared"],
+      items: [...common, "9 cases were compared"],
     },
   ]);
 });

@@ -2,8 +2,8 @@
  * Answers "Where is a change worse than its base?". Much harm heals by itself, so that no property sees it: a
  * needless resignation, or a transfer whose target loses. But the base does better in the same situation.
  *
- * So both meet the same stories (stories.ts), with the same luck (timed-cluster.ts). Clients measure each run
- * (measure.ts), and story-search.ts decides which differences are real.
+ * So both meet the same cases (cases.ts), with the same luck (timed-cluster.ts). Clients measure each run
+ * (measure.ts), and difference-search.ts decides which differences are real.
  */
 
 import { attempt, meanBy, sortBy } from "es-toolkit";
@@ -16,13 +16,13 @@ import { defaultMemberIdentities } from "#model/cluster/scenarios.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import { supports } from "#model/cluster/unsupported.ts";
 import type { Trace } from "#traces/format/documents.ts";
+import { CaseRunner } from "./case-runner.ts";
+import { describeCase, listCases, type Shape, type BenchmarkCase } from "./cases.ts";
+import { DifferenceSearch, type ConfirmedDifference } from "./difference-search.ts";
 import { isTime, type Comparison, type Difference } from "./figures.ts";
-import { patience } from "./measure.ts";
+import { maxWaitInTimeouts } from "./measure.ts";
 import { recordPanic, recordRun } from "./record-run.ts";
-import { describeStory, listStories, type Shape, type Story } from "./stories.ts";
-import { StorySearch, type ConfirmedDifference } from "./story-search.ts";
 import { subtract } from "./tally.ts";
-import { Teller } from "./teller.ts";
 import { PanicError } from "./timed-cluster.ts";
 
 type ComparisonOutcome = { readonly steps: number } & (
@@ -33,7 +33,7 @@ type ComparisonOutcome = { readonly steps: number } & (
       /** One run with the largest loss, and the figures of that run alone. */
       readonly example?: { readonly trace: Trace; readonly difference: Difference };
     }
-  /** A new cluster of the change gets no lasting leader, so no story of that size could begin. */
+  /** A new cluster of the change gets no lasting leader, so no case of that size could begin. */
   | { readonly kind: "unsettled"; readonly reason: string }
   /** A member of the change has panicked. The trace is null if the model cannot repeat that. */
   | { readonly kind: "panic"; readonly reason: string; readonly trace: Trace | null }
@@ -49,7 +49,7 @@ export async function compareWithBase(
   { sizes, seed, effort, latencyMs }: AgainstBaseScope,
   limits: Limits,
 ): Promise<ComparisonOutcome> {
-  // Each size also has a cluster that lacks one member, which a story can add.
+  // Each size also has a cluster that lacks one member, which a case can add.
   // A module's `allowsStart` may take a third member for granted, and throw without it.
   const shapes = sizes
     .flatMap((members) => [members, members - 1].map((voters) => ({ members, voters })))
@@ -60,27 +60,27 @@ export async function compareWithBase(
   const { base } = setup.variant;
   const omitsReads = !supports(setup.variant.rules, "reads");
   const options = { seed, omitsReads, latency: latencyMs / setup.scenario.tickMs };
-  const createTeller = (shape: Shape, variant = setup.variant, records = false) =>
-    new Teller({ ...resize(setup, shape), variant }, { ...options, records });
-  const createRecorder = ({ shape }: Story) => createTeller(shape, setup.variant, true);
-  const createBoth = (shape: Shape) => [createTeller(shape), createTeller(shape, base)] as const;
-  const tellers = new Map(shapes.map((shape) => [shape, createBoth(shape)]));
-  const search = new StorySearch(
-    shapes.flatMap((shape) => listStories(shape, resize(setup, shape))),
-    tellers,
+  const createRunner = (shape: Shape, variant = setup.variant, records = false) =>
+    new CaseRunner({ ...resize(setup, shape), variant }, { ...options, records });
+  const createRecorder = ({ shape }: BenchmarkCase) => createRunner(shape, setup.variant, true);
+  const createBoth = (shape: Shape) => [createRunner(shape), createRunner(shape, base)] as const;
+  const runners = new Map(shapes.map((shape) => [shape, createBoth(shape)]));
+  const search = new DifferenceSearch(
+    shapes.flatMap((shape) => listCases(shape, resize(setup, shape))),
+    runners,
     effort,
   );
   try {
     await search.run(limits);
   } catch (error) {
     if (!(error instanceof PanicError)) throw error;
-    const { story, number } = search.latest!;
-    const trace = recordPanic(createRecorder(story), story, number);
-    const reason = `a member panics: "${error.message}", if ${describeStory(story)} (${story.shape.voters} members)`;
+    const { benchmarkCase, number } = search.latest!;
+    const trace = recordPanic(createRecorder(benchmarkCase), benchmarkCase, number);
+    const reason = `a member panics: "${error.message}", if ${describeCase(benchmarkCase)} (${benchmarkCase.shape.voters} members)`;
     return { kind: "panic", steps: search.steps, reason, trace };
   }
 
-  for (const [{ voters }, [changed, unchanged]] of tellers) {
+  for (const [{ voters }, [changed, unchanged]] of runners) {
     if (!changed.isStuckUnlike(unchanged)) continue;
     const reason = `no cluster of ${voters} voters settled under one leader, although those of the base do`;
     return { kind: "unsettled", steps: search.steps, reason };
@@ -93,10 +93,10 @@ export async function compareWithBase(
 
   const worst = ranked.find(({ size }) => size > 0);
   if (worst === undefined) return outcome;
-  const { story, measure, pairs } = worst;
+  const { benchmarkCase, measure, pairs } = worst;
   const losses = pairs.filter((pair) => subtract(pair, measure) > 0);
   const typical = sortBy(losses, [(pair) => subtract(pair, measure)])[losses.length >> 1]!;
-  const run = recordRun(createRecorder(story), story, typical.number, measure);
+  const run = recordRun(createRecorder(benchmarkCase), benchmarkCase, typical.number, measure);
   if (run === undefined) return outcome;
   const example = {
     trace: run.trace,
@@ -109,8 +109,8 @@ function resize(setup: ModelSetup, { members, voters }: Shape): ModelSetup {
   const ids = defaultMemberIdentities(members).map(({ node }) => node);
   const scenario = {
     ...setup.scenario,
-    name: "story",
-    description: "A new cluster boots, settles, and then meets the events of a story.",
+    name: "benchmark-case",
+    description: "A new cluster boots, settles, and then meets the events of a case.",
     members,
     targets: ids,
     ...(modelsMembership(setup.variant) && { voters: ids.slice(0, voters), learners: [] }),
@@ -119,15 +119,16 @@ function resize(setup: ModelSetup, { members, voters }: Shape): ModelSetup {
 }
 
 function summarize(found: ConfirmedDifference, { scenario }: ModelSetup): Difference {
-  const { story, measure, size, pairs } = found;
+  const { benchmarkCase, measure, size, pairs } = found;
   const scale = isTime(measure) ? scenario.electionTick * scenario.tickMs : 1;
   const summarizeSide = (side: "changed" | "base") => ({
     mean: Number((scale * meanBy(pairs, (pair) => pair[side][measure])).toPrecision(4)),
-    givenUp: pairs.filter((pair) => isTime(measure) && pair[side][measure] === patience).length,
+    givenUp: pairs.filter((pair) => isTime(measure) && pair[side][measure] === maxWaitInTimeouts)
+      .length,
   });
   return {
-    story: describeStory(story),
-    members: story.shape.voters,
+    description: describeCase(benchmarkCase),
+    members: benchmarkCase.shape.voters,
     measure,
     direction: size > 0 ? "worse" : "better",
     changed: summarizeSide("changed"),

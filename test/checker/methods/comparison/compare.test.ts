@@ -17,11 +17,11 @@ import { findComparison } from "#checker/check/report/comparison.ts";
 import { runTask } from "#checker/check/run-task.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import { verifyTrace } from "#checker/library/replay/verify.ts";
-import { patience } from "#checker/methods/stories/measure.ts";
-import { recordRun } from "#checker/methods/stories/record-run.ts";
-import { describeStory, listStories } from "#checker/methods/stories/stories.ts";
-import { tally, type Pair } from "#checker/methods/stories/tally.ts";
-import { Teller } from "#checker/methods/stories/teller.ts";
+import { CaseRunner } from "#checker/methods/comparison/case-runner.ts";
+import { describeCase, listCases } from "#checker/methods/comparison/cases.ts";
+import { maxWaitInTimeouts } from "#checker/methods/comparison/measure.ts";
+import { recordRun } from "#checker/methods/comparison/record-run.ts";
+import { tally, type Pair } from "#checker/methods/comparison/tally.ts";
 import { resolveVariant } from "#checker/options/setup.ts";
 import { loadVariantModuleObject } from "#checker/variants/load.ts";
 import { resolveSetupRules } from "#model/cluster/setup.ts";
@@ -44,7 +44,8 @@ async function compare(variant: string | RaftVariant, options: CheckOptions, eff
   const outcome = await runPlan(scaleSamples(planComparison(variant, options), effort));
   const { comparison, trace, bounds } = findComparison(outcome) ?? {};
   const lines = (comparison?.differences ?? []).map(
-    ({ direction, measure, story, members }) => `${direction} ${measure}: ${story} (${members})`,
+    ({ direction, measure, description, members }) =>
+      `${direction} ${measure}: ${description} (${members})`,
   );
   if (trace !== undefined)
     expect(verifyTrace(trace)).toMatchObject({ ok: true, isViolation: false });
@@ -53,14 +54,14 @@ async function compare(variant: string | RaftVariant, options: CheckOptions, eff
 
 // The table
 
-function listTold(variant: RaftVariant, members: number, voters = members) {
+function listCasesOf(variant: RaftVariant, members: number, voters = members) {
   const { setup } = planComparison(variant, { members }).tasks[0]!;
-  return listStories({ members, voters }, setup);
+  return listCases({ members, voters }, setup);
 }
 
-test("a story is one event or a follower that returns, and has a text of its own", () => {
-  const stories = listTold(define({ inputs: { nudge: { peer: "any" } } }), 3);
-  const texts = stories.map(describeStory);
+test("a case is one event or a follower that returns, and has a text of its own", () => {
+  const cases = listCasesOf(define({ inputs: { nudge: { peer: "any" } } }), 3);
+  const texts = cases.map(describeCase);
 
   expect(new Set(texts).size).toBe(21);
   expect(texts).toHaveLength(21);
@@ -70,22 +71,22 @@ test("a story is one event or a follower that returns, and has a text of its own
 });
 
 test("a release without membership changes meets none", () => {
-  const texts = listTold(define({ extends: "etcd-3.3" }), 3).map(describeStory);
+  const texts = listCasesOf(define({ extends: "etcd-3.3" }), 3).map(describeCase);
   expect(texts.filter((text) => /removed|added/.test(text))).toEqual([]);
 });
 
-extendedTest.for([3, 2])("the model repeats every story of %i voters", (count, context) => {
+extendedTest.for([3, 2])("the model repeats every case of %i voters", (count, context) => {
   const variant = define({ inputs: { nudge: {} } });
   const { setup } = planComparison(variant).tasks[0]!;
   const voters = resolveSetupRules(setup).members.slice(0, count);
   const scenario = { ...setup.scenario, electionTick: 5, voters, learners: [] };
   const options = { seed: getTestSeed(context), latency: 0.1, records: true };
-  const teller = new Teller({ ...setup, scenario }, options);
+  const runner = new CaseRunner({ ...setup, scenario }, options);
 
-  for (const story of listTold(variant, 3, count)) {
-    const number = range(20).find((each) => teller.tell(story, each) !== null)!;
-    const { trace } = recordRun(teller, story, number, "laterRead")!;
-    expect(trace.reason, describeStory(story)).not.toContain("cannot repeat");
+  for (const benchmarkCase of listCasesOf(variant, 3, count)) {
+    const number = range(20).find((each) => runner.runCase(benchmarkCase, each) !== null)!;
+    const { trace } = recordRun(runner, benchmarkCase, number, "laterRead")!;
+    expect(trace.reason, describeCase(benchmarkCase)).not.toContain("cannot repeat");
     expect(trace.steps.some(({ action }) => action.kind === "read")).toBe(true);
   }
 });
@@ -161,15 +162,15 @@ slowTest("a refused write is not served by an entry of the leader's own", (conte
     },
   });
   const { setup } = planComparison(refusing).tasks[0]!;
-  const teller = new Teller(setup, { seed: getTestSeed(context), latency: 0.1 });
-  const story = listTold(refusing, 3).find(({ kind }) => kind === "compact")!;
-  expect(teller.tell(story, 0)!.outcome.laterWrite.value).toBe(patience);
+  const runner = new CaseRunner(setup, { seed: getTestSeed(context), latency: 0.1 });
+  const benchmarkCase = listCasesOf(refusing, 3).find(({ kind }) => kind === "compact")!;
+  expect(runner.runCase(benchmarkCase, 0)!.outcome.laterWrite.value).toBe(maxWaitInTimeouts);
 });
 
 slowTest("a module that acts like its base has no difference", async (context) => {
   const { comparison } = await compare(define(), { seed: getTestSeed(context), members: 2 }, 0.05);
-  expect(comparison).toMatchObject({ differences: [], untoldStories: 0, undecidedStories: 0 });
-  expect(comparison!.stories).toBeGreaterThan(10);
+  expect(comparison).toMatchObject({ differences: [], untriedCases: 0, undecidedCases: 0 });
+  expect(comparison!.cases).toBeGreaterThan(10);
 });
 
 extendedTest("other draws from the same distribution make no difference", async (context) => {
@@ -206,10 +207,10 @@ extendedTest.for([
   ["tikv-8216", /^worse write: the leader crashes \(3\)$/m],
   ["hashicorp-494", /^worse elections: a follower .* after two writes/m],
   ["scylladb-30099", /^worse elections: a follower restarts \(3\)$/m],
-] as const)("the stories show the harm of %s", async ([name, line], context) => {
+] as const)("the cases show the harm of %s", async ([name, line], context) => {
   const { lines, comparison } = await compare(findCase(name), { seed: getTestSeed(context) }, 1);
   expect(lines.join("\n")).toMatch(line);
-  expect(comparison!.untoldStories).toBe(0);
+  expect(comparison!.untriedCases).toBe(0);
 });
 
 extendedTest.for([
@@ -303,7 +304,7 @@ const panicking = () =>
         : base(node, input, rules),
   });
 
-slowTest("a panic in a story fails a check that asks about panics", async () => {
+slowTest("a panic in a case fails a check that asks about panics", async () => {
   const { verdict, culprit } = await compare(panicking(), { members: 2 }, 0.05);
   expect([verdict, culprit!.property]).toEqual(["fail", "NoPanic"]);
   expect(verifyTrace(culprit!.trace!)).toMatchObject({ ok: true, isViolation: true });

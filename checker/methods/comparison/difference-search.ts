@@ -1,29 +1,29 @@
 /**
- * Finds the stories in which a change is worse or better than its base.
+ * Finds the cases in which a change is worse or better than its base.
  *
- * Each story gets a few pairs of runs. If their differences lean to one side, it gets more, until chance
+ * Each case gets a few pairs of runs. If their differences lean to one side, it gets more, until chance
  * cannot explain them or they lean no longer. For example, the change has one more election in 3 of the first
- * 24 pairs, and never fewer. The story is then told until that has happened 16 times.
+ * 24 pairs, and never fewer. The case is then run until that has happened 16 times.
  */
 
 import { attempt, mapValues, sumBy, uniq } from "es-toolkit";
 
 import type { Limits } from "#checker/core/explore/limits.ts";
+import type { CaseRunner } from "./case-runner.ts";
+import { describeCase, type Shape, type BenchmarkCase } from "./cases.ts";
 import { measures, type Measure } from "./figures.ts";
-import { describeStory, type Shape, type Story } from "./stories.ts";
 import { tally, type Pair, type Tally } from "./tally.ts";
-import type { Teller } from "./teller.ts";
 import { PanicError } from "./timed-cluster.ts";
 
 /** A difference that chance does not explain, with the runs that show it. */
 export interface ConfirmedDifference extends Tally {
-  readonly story: Story;
+  readonly benchmarkCase: BenchmarkCase;
   readonly pairs: readonly Pair[];
 }
 
-/** A story, and its runs so far. `tried` also counts those that could not be compared. */
+/** A case, and its runs so far. `tried` also counts those that could not be compared. */
 interface Candidate {
-  readonly story: Story;
+  readonly benchmarkCase: BenchmarkCase;
   readonly minRuns: number;
   readonly pairs: Pair[];
   tried: number;
@@ -36,7 +36,7 @@ const usualSteps = 1_800_000;
 const scores = { suggestive: 3, conclusive: 4 };
 
 /**
- * The pairs that every story gets, by the size of its cluster. A change may single out one member, so each
+ * The pairs that every case gets, by the size of its cluster. A change may single out one member, so each
  * should have each role several times. Clusters that are larger than the usual one cost too much for that.
  */
 const minRuns = { usual: 24, larger: 4 };
@@ -47,23 +47,23 @@ const minRuns = { usual: 24, larger: 4 };
  */
 const lastingMeasures: readonly Measure[] = ["laterWrite", "laterRead"];
 
-export class StorySearch {
+export class DifferenceSearch {
   readonly found: ConfirmedDifference[] = [];
   readonly #candidates: readonly Candidate[];
   /** The latest run, which is the one to repeat if a member of the change has panicked. */
-  latest: { readonly story: Story; readonly number: number } | undefined;
+  latest: { readonly benchmarkCase: BenchmarkCase; readonly number: number } | undefined;
 
-  /** @param stories - Those of the usual cluster must come first. */
+  /** @param cases - Those of the usual cluster must come first. */
   constructor(
-    stories: readonly Story[],
-    private readonly tellers: ReadonlyMap<Shape, readonly [changed: Teller, base: Teller]>,
+    cases: readonly BenchmarkCase[],
+    private readonly runners: ReadonlyMap<Shape, readonly [changed: CaseRunner, base: CaseRunner]>,
     private readonly effort: number,
   ) {
-    this.#candidates = stories.map((story) => {
-      const isLarger = story.shape.members > stories[0]!.shape.members;
+    this.#candidates = cases.map((benchmarkCase) => {
+      const isLarger = benchmarkCase.shape.members > cases[0]!.shape.members;
       const runs = isLarger ? minRuns.larger : minRuns.usual;
       return {
-        story,
+        benchmarkCase,
         minRuns: Math.ceil(effort * runs),
         pairs: [],
         tried: 0,
@@ -72,10 +72,10 @@ export class StorySearch {
   }
 
   get steps(): number {
-    return sumBy([...this.tellers.values()].flat(), ({ steps }) => steps);
+    return sumBy([...this.runners.values()].flat(), ({ steps }) => steps);
   }
 
-  /** Counts the stories that have been compared, and those for which no steps were left. */
+  /** Counts the cases that have been compared, and those for which no steps were left. */
   summarize() {
     const all = this.#candidates;
     const compared = all.filter(({ pairs }) => pairs.length > 0);
@@ -83,15 +83,15 @@ export class StorySearch {
       candidate.tried < candidate.minRuns ||
       this.#listSigns(candidate).some(({ score }) => score >= scores.suggestive);
     return {
-      comparedSizes: uniq(compared.map(({ story }) => story.shape.members)),
-      stories: compared.length,
-      untoldStories: all.filter(({ tried }) => tried === 0).length,
-      undecidedStories: all.filter((each) => each.tried > 0 && isUndecided(each)).length,
+      comparedSizes: uniq(compared.map(({ benchmarkCase }) => benchmarkCase.shape.members)),
+      cases: compared.length,
+      untriedCases: all.filter(({ tried }) => tried === 0).length,
+      undecidedCases: all.filter((each) => each.tried > 0 && isUndecided(each)).length,
     };
   }
 
   /**
-   * Goes through the stories in passes, so that one with a rare difference cannot take the steps of the rest.
+   * Goes through the cases in passes, so that one with a rare difference cannot take the steps of the rest.
    *
    * @throws PanicError if a member of the change panics.
    * @throws LimitReachedError if a limit ends the search.
@@ -112,13 +112,13 @@ export class StorySearch {
   }
 
   #addPair(candidate: Candidate): void {
-    const { story, pairs, tried: number } = candidate;
-    const [changedTeller, baseTeller] = this.tellers.get(story.shape)!;
+    const { benchmarkCase, pairs, tried: number } = candidate;
+    const [changedRunner, baseRunner] = this.runners.get(benchmarkCase.shape)!;
     candidate.tried += 1;
-    this.latest = { story, number };
-    const changedRun = changedTeller.tell(story, number);
+    this.latest = { benchmarkCase, number };
+    const changedRun = changedRunner.runCase(benchmarkCase, number);
     if (changedRun === null) return;
-    const [error, baseRun] = attempt(() => baseTeller.tell(story, number));
+    const [error, baseRun] = attempt(() => baseRunner.runCase(benchmarkCase, number));
     if (error !== null && !(error instanceof PanicError)) throw error as Error;
     if (baseRun === null) return;
 
@@ -127,14 +127,17 @@ export class StorySearch {
     );
     pairs.push({ number, changed: changed!, base: base! });
     for (const sign of this.#listSigns(candidate))
-      if (sign.score >= scores.conclusive) this.found.push({ ...sign, story, pairs: [...pairs] });
+      if (sign.score >= scores.conclusive)
+        this.found.push({ ...sign, benchmarkCase, pairs: [...pairs] });
   }
 
   /** Lists the measures whose differences lean to one side, and are not yet known. */
-  #listSigns({ story, pairs }: Candidate): Tally[] {
-    return (story.input === undefined ? measures : lastingMeasures)
+  #listSigns({ benchmarkCase, pairs }: Candidate): Tally[] {
+    return (benchmarkCase.input === undefined ? measures : lastingMeasures)
       .map((measure) => tally(pairs, measure))
-      .filter((sign) => sign.leans && !this.found.some((known) => explains(known, story, sign)));
+      .filter(
+        (sign) => sign.leans && !this.found.some((known) => explains(known, benchmarkCase, sign)),
+      );
   }
 }
 
@@ -142,9 +145,15 @@ export class StorySearch {
  * Tests whether a sign is probably a known difference again. If elections are slower, they are so in a cluster
  * of any size. But that price must not hide a bug of larger clusters, so a sign of twice its size is news.
  */
-function explains(known: ConfirmedDifference, story: Story, { measure, size }: Tally): boolean {
+function explains(
+  known: ConfirmedDifference,
+  benchmarkCase: BenchmarkCase,
+  { measure, size }: Tally,
+): boolean {
   if (known.measure !== measure) return false;
-  if (known.story === story) return true;
+  if (known.benchmarkCase === benchmarkCase) return true;
   const ratio = size / known.size;
-  return ratio > 0 && ratio < 2 && describeStory(known.story) === describeStory(story);
+  return (
+    ratio > 0 && ratio < 2 && describeCase(known.benchmarkCase) === describeCase(benchmarkCase)
+  );
 }

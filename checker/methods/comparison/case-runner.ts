@@ -1,5 +1,5 @@
 /**
- * Tells stories to one variant: a cluster boots, settles, meets the event, and is measured.
+ * Runs benchmark cases on one variant: a cluster boots, settles, meets the event, and is measured.
  *
  * The cluster must really have run before the event, because many changes act on what a member has learned
  * in the meantime. In tikv#8216, for example, a follower falls asleep after a heartbeat, and then misses the
@@ -15,15 +15,15 @@ import type { NodeId } from "#model/raft/ids.ts";
 import { entriesAfter, lastIndex } from "#model/raft/log.ts";
 import { isChangeValid, membershipOf } from "#model/raft/membership.ts";
 import type { NodeState } from "#model/raft/node.ts";
+import type { FollowerReturn, BenchmarkCase } from "./cases.ts";
 import { measure, reachesMajority, type Outcome } from "./measure.ts";
-import type { Return, Story } from "./stories.ts";
-import { mix, TimedCluster, type Protocol } from "./timed-cluster.ts";
+import { combineHash, TimedCluster, type Protocol } from "./timed-cluster.ts";
 
 /** A cluster that has settled. */
-interface Scene {
+interface SettledCluster {
   readonly cluster: TimedCluster;
   /** The member that has each role. */
-  readonly cast: readonly NodeId[];
+  readonly membersByRole: readonly NodeId[];
 }
 
 /** In election timeouts: how long a boot waits for its first leader without the late member, and in all. */
@@ -33,18 +33,18 @@ const [maxLateTimeouts, maxBootTimeouts] = [3, 30];
 const sharedBoots = 32;
 
 /** What a random number decides. The lower numbers are the IDs of members, for their clocks and links. */
-const purposes = { late: 101, settled: 102, cast: 103, start: 104, absence: 106 };
+const purposes = { late: 101, settled: 102, membersByRole: 103, start: 104, absence: 106 };
 
-export class Teller {
+export class CaseRunner {
   /** The steps of all runs so far. */
   steps = 0;
   readonly #protocol: Protocol;
   readonly #initial: readonly NodeState[];
-  readonly #boots = new Map<number, Scene | null>();
+  readonly #boots = new Map<number, SettledCluster | null>();
 
   /**
    * @param setup - Its scenario must be a cluster with empty disks.
-   * @param options - The mean latency is in ticks. A teller that `records` is slow, and notes each step.
+   * @param options - The mean latency is in ticks. A runner that `records` is slow, and notes each step.
    */
   constructor(
     readonly setup: ModelSetup,
@@ -80,23 +80,27 @@ export class Teller {
    * @param number - Selects the random numbers. Runs of two variants with the same number have the same luck.
    * @throws PanicError if a member panics.
    */
-  tell(story: Story, number: number): { readonly boot: Scene; readonly outcome: Outcome } | null {
-    const bootNumber = story.kind === "restartAll" ? number % sharedBoots : number;
+  runCase(
+    benchmarkCase: BenchmarkCase,
+    number: number,
+  ): { readonly boot: SettledCluster; readonly outcome: Outcome } | null {
+    const bootNumber = benchmarkCase.kind === "restartAll" ? number % sharedBoots : number;
     if (!this.#boots.has(bootNumber)) this.#boots.set(bootNumber, this.#boot(bootNumber));
     const boot = this.#boots.get(bootNumber)!;
     if (boot === null) return null;
 
-    const cluster = boot.cluster.copy(mix(this.options.seed, number));
-    const follower = boot.cast[1]!;
-    if (!applyEvent({ ...boot, cluster }, story)) return null;
-    if (story.sequel !== undefined) bringBack(cluster, follower, story.sequel);
+    const cluster = boot.cluster.copy(combineHash(this.options.seed, number));
+    const follower = boot.membersByRole[1]!;
+    if (!applyEvent({ ...boot, cluster }, benchmarkCase)) return null;
+    if (benchmarkCase.followerReturn !== undefined)
+      bringBack(cluster, follower, benchmarkCase.followerReturn);
     if (!cluster.nodes.some((node) => reachesMajority(cluster, node))) return null;
-    return { boot, outcome: measure(cluster, story.kind === "transfer" ? follower : null) };
+    return { boot, outcome: measure(cluster, benchmarkCase.kind === "transfer" ? follower : null) };
   }
 
   /** Tests whether this cluster has never settled in its boots so far, although that of `other` does. */
-  isStuckUnlike(other: Teller): boolean {
-    if ([...this.#boots.values()].some((scene) => scene !== null)) return false;
+  isStuckUnlike(other: CaseRunner): boolean {
+    if ([...this.#boots.values()].some((boot) => boot !== null)) return false;
     return [...this.#boots.keys()].some((number) => other.#boot(number) !== null);
   }
 
@@ -104,10 +108,10 @@ export class Teller {
    * One member boots only once the others have a leader. A member that wins every election would otherwise
    * never be a follower, as member 1 does in scylladb#30099.
    */
-  #boot(number: number): Scene | null {
+  #boot(number: number): SettledCluster | null {
     const { members, electionTick } = this.#protocol.rules;
     const { seed, records } = this.options;
-    const cluster = new TimedCluster(this.#protocol, mix(seed, number), [...this.#initial]);
+    const cluster = new TimedCluster(this.#protocol, combineHash(seed, number), [...this.#initial]);
     if (records) cluster.recorded = [];
 
     const late = members[Math.floor(cluster.random(purposes.late) * members.length)]!;
@@ -131,17 +135,21 @@ export class Teller {
     const [leader] = cluster.listLeaders();
     if (leader === undefined) return null;
     const { voters = members } = this.setup.scenario;
-    const rank = (id: NodeId) => (voters.includes(id) ? cluster.random(purposes.cast, id) : 1);
+    const rank = (id: NodeId) =>
+      voters.includes(id) ? cluster.random(purposes.membersByRole, id) : 1;
     const others = members.filter((id) => id !== leader.id).sort((a, b) => rank(a) - rank(b));
-    return { cluster, cast: [leader.id, ...others] };
+    return { cluster, membersByRole: [leader.id, ...others] };
   }
 }
 
 /** Returns false if the event cannot happen, as when the leader refuses a membership change. */
-function applyEvent({ cluster, cast }: Scene, { kind, roles, input }: Story): boolean {
+function applyEvent(
+  { cluster, membersByRole }: SettledCluster,
+  { kind, roles, input }: BenchmarkCase,
+): boolean {
   const { rules } = cluster.protocol;
-  const [member, peer] = roles.map((role) => cast[role]!) as [NodeId, NodeId | undefined];
-  const leader = cluster.nodes[cast[0]! - 1]!;
+  const [member, peer] = roles.map((role) => membersByRole[role]!) as [NodeId, NodeId | undefined];
+  const leader = cluster.nodes[membersByRole[0]! - 1]!;
 
   switch (kind) {
     case "crash":
@@ -175,17 +183,17 @@ function applyEvent({ cluster, cast }: Scene, { kind, roles, input }: Story): bo
 }
 
 /** Lets a follower miss some writes, and then brings it back. */
-function bringBack(cluster: TimedCluster, follower: NodeId, sequel: Return): void {
-  const [min, max] = sequel.timeouts;
+function bringBack(cluster: TimedCluster, follower: NodeId, followerReturn: FollowerReturn): void {
+  const [min, max] = followerReturn.timeouts;
   const timeouts = min + (max - min) * cluster.random(purposes.absence);
   const ticks = timeouts * cluster.protocol.rules.electionTick;
   // The writes come late, when a leader that needed this follower has noticed its absence.
   const pause = ticks / 8;
-  cluster.wait(ticks - pause * sequel.writes);
-  for (let left = sequel.writes; left > 0; left -= 1) {
+  cluster.wait(ticks - pause * followerReturn.writes);
+  for (let left = followerReturn.writes; left > 0; left -= 1) {
     for (const { id } of cluster.listLeaders()) cluster.step(id, "propose", { kind: "propose" });
     cluster.wait(pause);
   }
   cluster.reconnect();
-  if (sequel.restarts) cluster.restart([follower]);
+  if (followerReturn.restarts) cluster.restart([follower]);
 }

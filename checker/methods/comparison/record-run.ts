@@ -1,4 +1,4 @@
-/** Repeats one run of a story in the exact model, and records it as a trace from the boot on. */
+/** Repeats one run of a case in the exact model, and records it as a trace from the boot on. */
 
 import { attempt } from "es-toolkit";
 
@@ -13,9 +13,9 @@ import {
 } from "#checker/methods/sampling/trace.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { Trace } from "#traces/format/documents.ts";
+import type { CaseRunner } from "./case-runner.ts";
+import type { BenchmarkCase } from "./cases.ts";
 import type { Measure } from "./figures.ts";
-import type { Story } from "./stories.ts";
-import type { Teller } from "./teller.ts";
 import { PanicError, type TimedCluster } from "./timed-cluster.ts";
 
 /** The most steps to record, times the election timeout in ticks, since the model tries every timeout. */
@@ -23,36 +23,40 @@ const maxRecordingCost = 30_000;
 
 /**
  * Records the run in which something was measured, as a trace that claims no violation. Also returns the
- * number of the story's first step. Returns undefined if the run is too long.
+ * number of the case's first step. Returns undefined if the run is too long.
  *
- * @param teller - It must record its runs.
+ * @param runner - It must record its runs.
  */
 export function recordRun(
-  teller: Teller,
-  story: Story,
+  runner: CaseRunner,
+  benchmarkCase: BenchmarkCase,
   number: number,
   measure: Measure,
 ): { readonly trace: Trace; readonly firstStep: number } | undefined {
-  const { outcome, boot } = teller.tell(story, number)!;
+  const { outcome, boot } = runner.runCase(benchmarkCase, number)!;
   const { cluster } = outcome[measure];
-  if (cluster.recorded!.length * teller.setup.scenario.electionTick > maxRecordingCost)
+  if (cluster.recorded!.length * runner.setup.scenario.electionTick > maxRecordingCost)
     return undefined;
-  const followed = follow(teller.setup, cluster);
+  const followed = follow(runner.setup, cluster);
 
   const firstStep = boot.cluster.recorded!.length + 1;
-  const leader = followed.machine.members[boot.cast[0]! - 1]!.name;
+  const leader = followed.machine.members[boot.membersByRole[0]! - 1]!.name;
   // For example, the model's server repeats no read before etcd 3.4.20.
   const isCut = followed.path.steps.length < followed.steps.length;
-  const reason = `the story begins at step ${firstStep}, when the cluster has booted and ${leader} leads${isCut ? "; the model cannot repeat the end of this run" : ""}`;
+  const reason = `the case begins at step ${firstStep}, when the cluster has booted and ${leader} leads${isCut ? "; the model cannot repeat the end of this run" : ""}`;
   const claim = { kind: "walk", property: baseComparison.name } as const;
   return { trace: toTrace(followed, { claim, reason }), firstStep };
 }
 
 /** Records a run that ends in a panic. Returns null if the model does not get there. */
-export function recordPanic(teller: Teller, story: Story, number: number): Trace | null {
-  const [error] = attempt(() => teller.tell(story, number));
+export function recordPanic(
+  runner: CaseRunner,
+  benchmarkCase: BenchmarkCase,
+  number: number,
+): Trace | null {
+  const [error] = attempt(() => runner.runCase(benchmarkCase, number));
   if (!(error instanceof PanicError)) return null;
-  const followed = follow(teller.setup, error.cluster);
+  const followed = follow(runner.setup, error.cluster);
   const [violation] = findViolations(followed.cluster, followed.path, [noPanicInvariant]);
   return violation === undefined ? null : toTrace(followed, violation);
 }

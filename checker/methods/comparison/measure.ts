@@ -1,5 +1,5 @@
 /**
- * Measures a cluster at the end of a story, as a client would.
+ * Measures a cluster at the end of a case, as a client would.
  *
  * A request can cure what was wrong: a write wakes replication, and a read sends heartbeats. So the run itself
  * gets no request, and each client has a copy of it. One reads and one writes as soon as there is a leader to
@@ -23,7 +23,7 @@ interface Measurement {
 export type Outcome = Readonly<Record<Measure, Measurement>>;
 
 /** After this many election timeouts, a client gives up. No time that is measured exceeds it. */
-export const patience = 6;
+export const maxWaitInTimeouts = 6;
 
 /** A run lasts until every timer that was running at the last event has expired, and has had its effect. */
 const minTimeouts = 2.3;
@@ -37,7 +37,7 @@ export function measure(cluster: TimedCluster, target: NodeId | null): Outcome {
   let [ticks, laggingTicks, calmTicks] = [0, 0, 0];
 
   const isCalm = () => ticks >= minTimeouts * electionTick && calmTicks >= electionTick;
-  for (; ticks < patience * electionTick && !isCalm(); ticks += 1) {
+  for (; ticks < maxWaitInTimeouts * electionTick && !isCalm(); ticks += 1) {
     if (early === undefined && cluster.listLeaders().length > 0) early = serveBoth(cluster, start);
     cluster.wait(0.5);
     calmTicks = isCaughtUp(cluster, logEnds) ? calmTicks + 1 : 0;
@@ -78,7 +78,7 @@ type ClientFactory = (
 /** Asks each leader at once. It asks again at the next tick if it is refused, or else after half a timeout. */
 function serve(cluster: TimedCluster, start: number, createClient: ClientFactory): Measurement {
   const { electionTick } = cluster.protocol.rules;
-  const deadline = start + patience * electionTick;
+  const deadline = start + maxWaitInTimeouts * electionTick;
   let servedAt = Infinity;
   const ask = createClient(cluster, () => (servedAt = Math.min(servedAt, cluster.now)));
 
@@ -90,7 +90,10 @@ function serve(cluster: TimedCluster, start: number, createClient: ClientFactory
     }
     cluster.wait(1, () => servedAt < Infinity);
   }
-  return { value: servedAt < deadline ? (servedAt - start) / electionTick : patience, cluster };
+  return {
+    value: servedAt < deadline ? (servedAt - start) / electionTick : maxWaitInTimeouts,
+    cluster,
+  };
 }
 
 /** It names its requests as etcd's server does (model/cluster/reads.ts), so that the model can repeat them. */

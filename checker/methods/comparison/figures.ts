@@ -33,8 +33,8 @@ const figureSchema = strictObject({
 
 const differenceSchema = strictObject({
   /** For example, "the leader is cut off". */
-  story: singleLineTextSchema,
-  /** The size of the cluster before the story. */
+  description: singleLineTextSchema,
+  /** The size of the cluster before the case. */
   members: countSchema,
   measure: stringEnum(...measures),
   direction: stringEnum("worse", "better"),
@@ -47,14 +47,14 @@ const differenceSchema = strictObject({
 export type Difference = InferReadonly<typeof differenceSchema>;
 
 export const comparisonSchema = strictObject({
-  /** The stories that were compared in at least one pair of runs. */
-  stories: countSchema,
-  /** The stories that were left when the steps ran out: never told, or not often enough. */
-  untoldStories: countSchema,
-  undecidedStories: countSchema,
+  /** The cases that were compared in at least one pair of runs. */
+  cases: countSchema,
+  /** The cases that were left when the steps ran out: never run, or not often enough. */
+  untriedCases: countSchema,
+  undecidedCases: countSchema,
   /** The largest comes first. An election or a failed transfer counts as much as an election timeout. */
   differences: Type.Array(differenceSchema),
-  /** In the trace of the largest loss, the number of the step at which the story begins. */
+  /** In the trace of the largest loss, the number of the step at which the case begins. */
   firstStep: Type.Optional(countSchema),
 });
 export type Comparison = InferReadonly<typeof comparisonSchema>;

@@ -95,7 +95,7 @@ export class TimedCluster {
 
   /** Returns a number in [0, 1) that depends only on the run and the keys. */
   random(purpose: number, key = 0): number {
-    return mix(mix(this.seed, purpose), key) / 2 ** 32;
+    return combineHash(combineHash(this.seed, purpose), key) / 2 ** 32;
   }
 
   /** Moves the clock by whole ticks, so that runs which have taken different times get the same luck again. */
@@ -133,7 +133,7 @@ export class TimedCluster {
     if (this.down.includes(member)) return null;
     const { rules, step, latency } = this.protocol;
     const node = this.nodes[member - 1]!;
-    const draw = mix(mix(this.seed, member), this.now * 1024);
+    const draw = combineHash(combineHash(this.seed, member), this.now * 1024);
     const input = withTimeoutDraws(request, drawTimeouts(draw, rules));
     const result = step(node, input, rules);
     this.recorded?.push({ kind, member, call: { node, input, rules, result } });
@@ -235,7 +235,7 @@ export class TimedCluster {
 }
 
 /** Adds a number to a 32-bit hash, with the finalizer of MurmurHash3. */
-export function mix(hash: number, number: number): number {
+export function combineHash(hash: number, number: number): number {
   let bits = Math.imul(hash, 0x9e3779b1) ^ number;
   bits = Math.imul(bits ^ (bits >>> 16), 0x85ebca6b);
   bits = Math.imul(bits ^ (bits >>> 13), 0xc2b2ae35);

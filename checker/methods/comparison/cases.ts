@@ -1,5 +1,5 @@
 /**
- * Lists the *stories* in which a change is compared with its base. A story is something that happens to a
+ * Lists the *benchmark cases* in which a change is compared with its base. A case is something that happens to a
  * healthy cluster: one event, as in "the leader crashes", or the absence and return of a follower. It names
  * no message and no term, so it means the same for both variants.
  *
@@ -41,27 +41,27 @@ const returns = [
   { kind: "isolate", ...longAbsence,  restarts: true,  text: "returns with a restart after two writes" },
 ] as const;
 
-export type Return = (typeof returns)[number];
+export type FollowerReturn = (typeof returns)[number];
 
-/** The cluster of a story. If it has more members than voters, the last role is outside until it is added. */
+/** The cluster of a case. If it has more members than voters, the last role is outside until it is added. */
 export interface Shape {
   readonly members: number;
   readonly voters: number;
 }
 
-export interface Story {
+export interface BenchmarkCase {
   readonly shape: Shape;
   readonly kind: keyof typeof eventTexts;
   readonly roles: readonly number[];
   /** One of the module's own inputs. Its peer, if it has one, is the second role. */
   readonly input?: Omit<OwnInput, "peer">;
   /** How the follower comes back, if it does. */
-  readonly sequel?: Return;
+  readonly followerReturn?: FollowerReturn;
 }
 
-export function listStories(shape: Shape, setup: ModelSetup): Story[] {
-  const create = (kinds: Story["kind"][], cases: number[][]): Story[] =>
-    kinds.flatMap((kind) => cases.map((roles) => ({ shape, kind, roles })));
+export function listCases(shape: Shape, setup: ModelSetup): BenchmarkCase[] {
+  const create = (kinds: BenchmarkCase["kind"][], roleLists: number[][]): BenchmarkCase[] =>
+    kinds.flatMap((kind) => roleLists.map((roles) => ({ shape, kind, roles })));
   if (shape.voters < shape.members) return create(["addVoter", "addLearner"], [[shape.voters]]);
 
   const either = [[0], [1]];
@@ -70,8 +70,8 @@ export function listStories(shape: Shape, setup: ModelSetup): Story[] {
   const inputs = listOwnInputs(rules, rules.members[0]!)
     .filter(({ peer }) => peer === undefined || peer === rules.members[1])
     .flatMap(({ peer, ...input }) => {
-      const cases = peer === undefined ? either : [...links, [1, 0]];
-      return create(["input"], cases).map((story) => ({ ...story, input }));
+      const roleLists = peer === undefined ? either : [...links, [1, 0]];
+      return create(["input"], roleLists).map((benchmarkCase) => ({ ...benchmarkCase, input }));
     });
   return [
     ...create(["crash", "restart", "isolate"], either),
@@ -80,16 +80,21 @@ export function listStories(shape: Shape, setup: ModelSetup): Story[] {
     ...create(["compact"], supports(rules, "snapshots") ? [[]] : []),
     ...create(["cut"], links),
     ...create(["remove"], modelsMembership(setup.variant) ? either : []),
-    ...returns.map((sequel) => ({ shape, kind: sequel.kind, roles: [1], sequel })),
+    ...returns.map((followerReturn) => ({
+      shape,
+      kind: followerReturn.kind,
+      roles: [1],
+      followerReturn,
+    })),
     ...inputs,
   ];
 }
 
 /** Returns a clause such as "a follower crashes and restarts after two writes". */
-export function describeStory({ kind, roles, input, sequel }: Story): string {
+export function describeCase({ kind, roles, input, followerReturn }: BenchmarkCase): string {
   const [x = "", y = ""] = roles.map((role) => ["the leader", "a follower", "another"][role]);
   const text = eventTexts[kind].replace("X", x).replace("Y", y);
-  if (sequel !== undefined) return `${text} and ${sequel.text}`;
+  if (followerReturn !== undefined) return `${text} and ${followerReturn.text}`;
   if (input === undefined) return text;
   const value = input.value === undefined ? "" : ` ${input.value}`;
   return `${text} ${input.name}${value}${y === "" ? "" : ` about ${y}`}`;

@@ -1,5 +1,5 @@
 /**
- * Adds up the pairs of runs of one story, for one measure.
+ * Adds up the pairs of runs of one case, for one measure.
  *
  * If the change made no difference, it would be the worse one of a pair as often as the better one. So the
  * test asks how far the differences lean to one side. Their *score* is their sum, divided by the standard
