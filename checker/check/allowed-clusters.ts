@@ -45,7 +45,7 @@ export function isAllowed(setup: ModelSetup): boolean {
 
 /**
  * Returns the first form of a built-in scenario that the module allows: with its members in other roles, or
- * else with another size. If there is none, it returns the usual form, which obstacles.ts then reports.
+ * else with another size. If there is none, it returns the usual form, which skip-reasons.ts then reports.
  */
 export function selectAllowedSetup(
   question: Question,

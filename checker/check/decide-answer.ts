@@ -100,7 +100,7 @@ function preventsPass(result: Result, named: readonly string[]): boolean {
 }
 
 /** Tests whether the results of a proof let a check pass without the fallbacks for that proof. */
-export const sparesFallbacks = (ofProof: readonly Result[]): boolean =>
+export const subsumesFallbacks = (ofProof: readonly Result[]): boolean =>
   ofProof.every(({ verdict }) => verdict === "holds");
 
 // The known bugs of a release

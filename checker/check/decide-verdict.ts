@@ -30,7 +30,7 @@ import type { Task } from "./task.ts";
  * some faults, such as a lost disk. So if the user has named properties without NoPanic, it is only mentioned.
  */
 export function decideAboutPanics(tasks: readonly Task[]): readonly Task[] {
-  const asked = tasks.filter(({ onlySpares }) => !onlySpares);
+  const asked = tasks.filter(({ onlySubsumes }) => !onlySubsumes);
   if (asked.some(({ properties }) => properties.includes("NoPanic"))) return tasks;
   return tasks.map(toleratePanics);
 }
@@ -201,7 +201,7 @@ export const afterCrash = (error: unknown): Decision => ({
 // A task that cannot run
 
 /** Why a property cannot be checked in some search. */
-export interface Obstacle {
+export interface SkipReason {
   readonly reason: string;
   /**
    * - "skipped": `--skip` names it;
@@ -212,7 +212,7 @@ export interface Obstacle {
   readonly kind: "skipped" | "notPromised" | "evaded" | "undecidable";
 }
 
-export function decideOmission({ mustDecide }: Policy, { kind, reason }: Obstacle): Decision {
+export function decideOmission({ mustDecide }: Policy, { kind, reason }: SkipReason): Decision {
   switch (kind) {
     case "skipped":
       return { verdict: "not checked", reason, cause: "skipped" };

@@ -32,8 +32,8 @@ export interface Policy {
   readonly givesUpAtSize?: true;
   /** It takes the place of such a task for the same properties, and runs only if that has given up. */
   readonly ifOutgrown?: true;
-  /** It is a proof that was not asked for, and runs only to spare its fallbacks. Its results are dropped. */
-  readonly onlySpares?: true;
+  /** It is a proof that was not asked for, and runs only to subsume its fallbacks. Its results are dropped. */
+  readonly onlySubsumes?: true;
 }
 
 // prettier-ignore
@@ -83,7 +83,7 @@ export function isEndedByFinding(
   );
 }
 
-/** Tests whether a task has a property although `--skip` names its premise. obstacles.ts says when it does. */
+/** Tests whether a task has a property although `--skip` names its premise. skip-reasons.ts says when it does. */
 export function hasSkippedPremise(
   { skipped }: { readonly skipped: readonly string[] },
   property: Property,

@@ -223,7 +223,7 @@ function joinDeclarations(old: Partial<Module>, next: Partial<Module>): Partial<
         (a: readonly string[] = [], b: readonly string[] = []) => union(a, b),
       ),
     inputs: (old.inputs ?? next.inputs) && { ...old.inputs, ...next.inputs },
-    // Each member counts with its own quorums. Progress is owed only while those of both variants run.
+    // Each member counts with its own quorums. Progress is required only while those of both variants run.
     quorum:
       (old.quorum ?? next.quorum) &&
       ((query) =>

@@ -16,14 +16,14 @@ export const upgradeRules = [
   "afterCrashes",
   // Also while it runs, by a restart that takes no time and no budget.
   "atAnyTime",
-  // When the careful operator restarts it (see careful-operator.ts), who takes the members in any order.
+  // In a rolling restart (see rolling-restart.ts), which takes the members in any order.
   "anyOrder",
   // The same, but the operator stops the leader only once all others are new.
   "leaderLast",
 ] as const;
 export type UpgradeRule = (typeof upgradeRules)[number];
 
-export const hasCarefulOperator = ({ upgrades }: { readonly upgrades?: UpgradeRule }): boolean =>
+export const isRollingRestart = ({ upgrades }: { readonly upgrades?: UpgradeRule }): boolean =>
   upgrades === "anyOrder" || upgrades === "leaderLast";
 
 /** The field of `own` that has a member's version. */

@@ -1,4 +1,4 @@
-/** Specifies when a member gets the inputs of a module, and when it owes a notice. */
+/** Specifies when a member gets the inputs of a module, and when a notice is due. */
 
 import { memoize } from "es-toolkit";
 import { expect } from "vitest";

@@ -17,7 +17,7 @@ import { findPremise } from "#checker/core/properties/implications.ts";
 import { eventuallyCommitted } from "#checker/core/properties/progress-properties.ts";
 import { findProperty, safetyProperties } from "#checker/core/properties/properties.ts";
 import { listModuleInvariants } from "#checker/core/variant-steps/loaded-module.ts";
-import { healthyCondition } from "#model/cluster/careful-operator.ts";
+import { healthyCondition } from "#model/cluster/rolling-restart.ts";
 import { runsModule, type Rollout } from "#model/cluster/variants.ts";
 import { listDifferingRules } from "#model/raft/rules.ts";
 import {
@@ -222,7 +222,7 @@ function describeHealthyMixtures(searched: Results, row: Row): string {
   ]).join(" ");
 }
 
-/** It must say what `withCarefulOperator` allows before a transfer. One member stays old. */
+/** It must say what `withRollingRestart` allows before a transfer. One member stays old. */
 function describeRestarted({ bounds }: Result): string {
   const followers = bounds!.members![0]! - 2;
   if (followers < 1) return "any one member";

@@ -19,8 +19,8 @@ import { followWrite } from "#checker/core/properties/client-write.ts";
 import { hasLeaderWithQuorum } from "#checker/core/properties/leaders.ts";
 import { timeDeadlockText } from "#checker/core/properties/progress-properties.ts";
 import { isGoalProperty, submitsWrite } from "#checker/core/properties/properties.ts";
-import { isExcused } from "#checker/core/properties/must-recover.ts";
-import { isGoalOwed, type RecoveryGoal } from "#checker/core/properties/recovery.ts";
+import { isExemptFromRecovery } from "#checker/core/properties/must-recover.ts";
+import { isGoalRequired, type RecoveryGoal } from "#checker/core/properties/recovery.ts";
 import { createConcreteCluster } from "./concrete-cluster.ts";
 import { exploreDeadEnd } from "./dead-end.ts";
 import { confirmPendingWrite, findPendingWrite } from "./pending-write.ts";
@@ -137,19 +137,20 @@ export function judgeTrap(execution: Execution, name: string, goal: RecoveryGoal
   const { after: start } = path.steps[step]!;
 
   const quorum = getQuorum(execution);
-  const owesNothing = ({ localStates, shared }: ClusterState): boolean =>
-    goal.isMet?.(localStates, quorum, shared.write) === true || isExcused(localStates, quorum);
+  const isNothingRequired = ({ localStates, shared }: ClusterState): boolean =>
+    goal.isMet?.(localStates, quorum, shared.write) === true ||
+    isExemptFromRecovery(localStates, quorum);
   const servesRequest = ({ before, after }: ClusterStep): boolean =>
     after.localStates.some((member, i) => goal.isServed?.(before.localStates[i]!, member));
   const noTrap = refute(
     `the state in which faults stop is not shown to be a trap for "${goal.name}"`,
   );
-  if (!isGoalOwed(goal, start.localStates, quorum) || owesNothing(start)) return noTrap;
+  if (!isGoalRequired(goal, start.localStates, quorum) || isNothingRequired(start)) return noTrap;
 
   const cluster = createConcreteCluster(withoutFaults(setup, goal.budgets ?? {}));
   const found = exploreDeadEnd(goal.request === "propose" ? followWrite(cluster) : cluster, start, {
     excludedLabels: edgeLabelFlags.repair,
-    isWayOut: (each) => owesNothing(each.after) || servesRequest(each),
+    isWayOut: (each) => isNothingRequired(each.after) || servesRequest(each),
     maxStates: maxStatesWithTime,
   });
   if (found.outcome === "wayOut") return noTrap;

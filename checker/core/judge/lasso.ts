@@ -52,7 +52,7 @@ type Evidence =
   | "violation"
   /** Time passes under one leader. That is time without a stable leader only if it can be deposed. */
   | "timeUnderOneLeader"
-  /** A client's write stays pending. What is owed to it depends on when it was submitted. */
+  /** A client's write stays pending. What is required for it depends on when it was submitted. */
   | "pendingWrite"
   /** The cycle is fair. The property is violated if no stable leader can be reached from it. */
   | "fairCycle";

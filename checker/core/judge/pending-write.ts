@@ -45,7 +45,7 @@ export function findPendingWrite(
   const staysPending = (write: WriteHistory): boolean =>
     ending.every(({ after }) => isWritePending(write, after.localStates, quorum));
 
-  // The trace does not say for which leader the write was meant, and a damaged cluster may have two.
+  // The trace does not say for which leader the write was meant, and an inconsistent cluster may have two.
   return listUnsubmittedWrites(submission.before.localStates, quorum)
     .filter(({ connected }) => connected.includes(submission.action.member))
     .map((write) => observed.reduce(recordWriteStep, { ...write, endsJoint }))
@@ -72,8 +72,8 @@ function noteJointRequests({ setup, path }: Execution, state: ClusterState): Clu
 }
 
 /**
- * Confirms that a pending write is a violation. A leader that lasts owes the commit of what it has
- * appended, which the execution shows by itself. Anything more is owed only under an obligation.
+ * Confirms that a pending write is a violation. A leader that lasts must commit what it has
+ * appended, which the execution shows by itself. Anything more is required only under an obligation.
  */
 export function confirmPendingWrite(
   execution: Execution,

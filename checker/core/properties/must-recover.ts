@@ -30,7 +30,7 @@ type Quorum = QuorumRule | undefined;
  * example by a panic, is no excuse.
  */
 export function mustRecover(members: readonly Member[], quorum: Quorum): boolean {
-  if (!hasRunningQuorums(members, quorum) || isExcused(members, quorum)) return false;
+  if (!hasRunningQuorums(members, quorum) || isExemptFromRecovery(members, quorum)) return false;
   if (quorum === undefined) return true;
 
   // With quorums of its own, a variant may elect a leader that, by its own membership, lacks the members
@@ -43,7 +43,7 @@ export function mustRecover(members: readonly Member[], quorum: Quorum): boolean
  * Tests whether a cluster is in one of the two dead ends of etcd itself. These end the demand for recovery
  * even if they arise after faults have stopped.
  */
-export function isExcused(members: readonly Member[], quorum: Quorum): boolean {
+export function isExemptFromRecovery(members: readonly Member[], quorum: Quorum): boolean {
   // 1. A leader has removed or demoted itself. The library relies on the server to stop it.
   if (members.some(({ up, node }) => up && isRemovedLeader(node))) return true;
 

@@ -262,20 +262,20 @@ function generateId(index: number, cursors: readonly MemberCursor[]): string {
 }
 
 /** The maximum error assumed for a clock's estimated offset, even if the logs allow a larger one. */
-const maxClockErrorMs = 1000;
+const maxOffsetErrorMs = 1000;
 
 function estimateClockOffset(
   { log }: MemberCursor,
   { order }: OrderedLogs,
 ): EpisodeMember["clockOffset"] {
-  if (log === undefined) return { estimateMs: 0, errorMs: maxClockErrorMs };
+  if (log === undefined) return { estimateMs: 0, errorMs: maxOffsetErrorMs };
   const clock = order.clocks.offsets.get(log.id);
   // This is the reference clock.
   if (clock === undefined) return { estimateMs: 0, errorMs: 0 };
   // Nothing relates this clock to the reference.
   if (clock.offsetMs === null) return { estimateMs: 0, errorMs: Infinity };
 
-  const errorMs = Math.min(2 * (clock.uncertaintyMs ?? Infinity), maxClockErrorMs);
+  const errorMs = Math.min(2 * (clock.uncertaintyMs ?? Infinity), maxOffsetErrorMs);
   return { estimateMs: Math.round(clock.offsetMs), errorMs: Math.ceil(errorMs) };
 }
 

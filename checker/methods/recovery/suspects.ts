@@ -29,7 +29,7 @@ import { listMembers, RandomRun } from "./random-run.ts";
 import { recordTrap } from "./record-trap.ts";
 
 export interface Suspect {
-  /** A run that has ended in a state in which the cluster owes the goal. */
+  /** A run that has ended in a state in which the goal is required. */
   readonly run: RandomRun;
   readonly goal: RecoveryGoal;
 }
@@ -202,7 +202,7 @@ function failsAgain(failure: Failure, goal: RecoveryGoal, random: Random): boole
   return attemptRecovery(run) === goal;
 }
 
-/** Tests whether a cluster is healthy, and owes a transfer of its leadership. */
+/** Tests whether a cluster is healthy, and must be able to transfer its leadership. */
 export function isReadyForTransfer({ runner, execution, down }: Failure): boolean {
   // With a shorter timeout, leaders change by themselves, which would count as a way out.
   if (runner.rules.electionTick < minStableElectionTick) return false;

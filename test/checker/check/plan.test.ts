@@ -33,7 +33,7 @@ test.for([
 ] as const)("the fallbacks for %s alone wait for the proof %s too", ([property, id]) => {
   const { tasks } = planFor("etcd-3.6", { properties: [property] });
   const firstFallback = tasks.findIndex(({ unlessProved }) => unlessProved === id);
-  expect(tasks.filter(({ onlySpares }) => onlySpares)).toEqual([tasks[firstFallback - 1]]);
+  expect(tasks.filter(({ onlySubsumes }) => onlySubsumes)).toEqual([tasks[firstFallback - 1]]);
   expect(tasks[firstFallback - 1]!.search.id).toBe(id);
 });
 
@@ -271,7 +271,7 @@ test.for([
 ] as const)("if %s is named, it keeps its searches, and must be decided in %s", ([name, id]) => {
   const plan = planFor(change, { properties: [name] });
   const usual = planFor(change).tasks.filter(({ properties }) => properties.includes(name));
-  const reported = plan.tasks.filter(({ onlySpares }) => !onlySpares);
+  const reported = plan.tasks.filter(({ onlySubsumes }) => !onlySubsumes);
   expect(listNames(reported)).toEqual([name]);
   expect(listIds(listAsked(plan))).toEqual([id]);
   expect(reported.map(({ search }) => search.id)).toEqual(uniq([id, ...listIds(usual)]));

@@ -79,7 +79,7 @@ test.for<[string, CheckOptions, Record<string, number>]>([
   ["etcd-3.6", {}, { ...quickSearches, ...furtherSearches }],
   ["moved-vote", {}, { ...quickSearches, ...furtherSearches, "any-mixture": 3, "leader-last": 3 }],
   ["moved-vote", { quick: true }, quickSearches],
-])("for %s with %j, the careful operator begins under %j leaders", ([to, options, expected]) => {
+])("for %s with %j, the rolling restart begins under %j leaders", ([to, options, expected]) => {
   const { tasks } = selectTasks(plan(to, "etcd-3.5", options), "oneUpgrade");
   const ids = uniq(tasks.map(({ search }) => search.id));
   expect(countBy(ids, (id) => id.split("/")[0]!)).toEqual(expected);
@@ -101,7 +101,7 @@ test.for([
   ["prevote-inside", "etcd-3.4", "etcd-3.4 does not have PreVote"],
   ["prevote-inside", "etcd-3.5", "the base of prevote-inside does not have PreVote"],
 ] as const)(
-  "a mixture of %s and %s owes a stable leader under faults, unless: %s",
+  "a mixture of %s and %s must have a stable leader under faults, unless: %s",
   ([to, from, reason]) => {
     const { tasks, omitted } = plan(to, from);
     const listKinds = (property: string) =>
@@ -170,7 +170,7 @@ test("a quick check claims nothing about other orders, and says where a module's
   expect(screen).toMatch(/Afterwards .* It begins from init/);
 });
 
-test("the careful operator's searches admit the write of a named EventuallyCommitted", async () => {
+test("the searches of a rolling restart admit the write of a named EventuallyCommitted", async () => {
   expect(await showScreen({ properties: ["EventuallyCommitted"] })).toContain(
     "no client writes but that of EventuallyCommitted",
   );
@@ -372,10 +372,13 @@ extendedTest.for([
   ["prevote-inside", "etcd-3.4"],
   ["prefers-second", "etcd-3.6"],
   ["half-beats", "etcd-3.6"],
-] as const)("the correct %s passes the careful operator's searches from %s", async ([to, from]) => {
-  const searches = selectTasks(plan(to, from, { quick: true }), "oneUpgrade");
-  expect((await runPlan({ ...searches, assessesCoverage: false })).verdict).toBe("pass");
-});
+] as const)(
+  "the correct %s passes the searches of a rolling restart from %s",
+  async ([to, from]) => {
+    const searches = selectTasks(plan(to, from, { quick: true }), "oneUpgrade");
+    expect((await runPlan({ ...searches, assessesCoverage: false })).verdict).toBe("pass");
+  },
+);
 
 extendedTest.for([
   ["migrated-vote", "etcd-3.6"],

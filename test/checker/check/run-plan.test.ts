@@ -185,9 +185,9 @@ test.for([
   ["holds", ""],
   ["violated", "none found"],
 ] as const)(
-  "a proof that only spares its fallback is not reported: %s",
+  "a proof that only subsumes its fallback is not reported: %s",
   async ([outcome, left]) => {
-    const unasked: Task = { ...define(outcome, "attempt", stable, "anyState"), onlySpares: true };
+    const unasked: Task = { ...define(outcome, "attempt", stable, "anyState"), onlySubsumes: true };
     const fallback = { ...define("none found"), unlessProved: "anyState" };
     const { results, besideBase } = await runCheck(toPlan([unasked, fallback]), answer);
     expect([results, besideBase].map(format)).toEqual([left, ""]);

@@ -1,4 +1,4 @@
-/** Tests the name, the initial state and the obstacles of each search. Nothing is searched. */
+/** Tests the name, the initial state and the skip reasons of each search. Nothing is searched. */
 
 import { compact } from "es-toolkit";
 import { expect, test } from "vitest";
@@ -6,9 +6,9 @@ import { expect, test } from "vitest";
 import type { ScenarioFile } from "#checker/api.ts";
 import type { CheckOptions } from "#checker/check/check-options.ts";
 import * as faults from "#checker/check/everyday-faults.ts";
-import { findObstacle } from "#checker/check/obstacles.ts";
 import { createQuestion } from "#checker/check/question.ts";
 import * as searches from "#checker/check/searches.ts";
+import { findSkipReason } from "#checker/check/skip-reasons.ts";
 import { withoutStateSpaceReductions } from "#checker/core/exhaustive/reductions.ts";
 import { toVariant } from "#checker/library/arguments.ts";
 import { loadProperties } from "#checker/options/property-files.ts";
@@ -85,7 +85,7 @@ function describeStart(given: Case): string {
 specify("the members at the start of an everyday fault", describeStart, {
   "down, under 1, under 1": { "the leader has crashed": [faults.memberDown] },
   "down, under none, under none": {
-    "the victim cannot have led": [faults.memberDown, {}, firstNeverLeads],
+    "the target cannot have led": [faults.memberDown, {}, firstNeverLeads],
   },
   "down, under 1, under 1, under 1, down": {
     "only a majority runs": [faults.memberDown, { members: 5 }],
@@ -97,7 +97,7 @@ specify("the members at the start of an everyday fault", describeStart, {
     "the first cannot lead the removal": [faults.jointRemoval, {}, firstNeverLeads],
   },
   "under 3, under 3, leader, under 3": {
-    "the victim of a partition never leads": [
+    "the target of a partition never leads": [
       faults.followerReturns,
       { members: 4 },
       firstNeverLeads,
@@ -135,13 +135,13 @@ test.for<[string, object, ...Case]>([
     { members: 4 },
   ],
   [
-    "only members of the cluster are victims",
+    "only members of the cluster are targets",
     [{ name: { id: "split-votes/mn-0" } }, { name: { id: "split-votes/mn-1" } }],
     faults.splitVotes,
     { members: 2 },
   ],
   [
-    "the built-in partition serves for its own victim",
+    "the built-in partition serves for its own target",
     ["partition", "partition-under-mn-1", "partition-under-mn-0"].map((name) => ({
       setup: { scenario: { name } },
     })),
@@ -320,9 +320,9 @@ const noFsync = toVariant("etcd-3.6+no-fsync");
 const losingPower: Case = [searches.scenario, { powerLosses: 1, restarts: 1, reads: 1 }, noFsync];
 
 specify(
-  "the obstacle to a property",
+  "the reason to skip a property",
   ([property, ...given]: [string | typeof claim, ...Case]) =>
-    findObstacle(findFirst(given), loadProperties([property])[0]!, [])?.kind ?? "none",
+    findSkipReason(findFirst(given), loadProperties([property])[0]!, [])?.kind ?? "none",
   {
     none: {
       "a proof needs no start": [stable, searches.anyState, {}, withoutStarts],
@@ -354,7 +354,7 @@ specify(
         {},
         lease,
       ],
-      "the quorum needs the victim": [stable, faults.followerReturns, { members: 2 }],
+      "the quorum needs the target": [stable, faults.followerReturns, { members: 2 }],
     },
     evaded: {
       "a module excludes a scenario's start": [stable, searches.scenario, {}, withoutStarts],
@@ -377,5 +377,5 @@ specify(
 
 test("a search that cannot run counts as skipped if the user skips its property", () => {
   const search = findFirst([faults.memberDown, {}, withoutStarts]);
-  expect(findObstacle(search, loadProperties([stable])[0]!, [stable])?.kind).toBe("skipped");
+  expect(findSkipReason(search, loadProperties([stable])[0]!, [stable])?.kind).toBe("skipped");
 });

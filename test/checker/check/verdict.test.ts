@@ -19,7 +19,7 @@ import {
   listCulprits,
   selectForEachProperty,
 } from "#checker/check/decide-answer.ts";
-import { decideOmission, decideVerdict, type Obstacle } from "#checker/check/decide-verdict.ts";
+import { decideOmission, decideVerdict, type SkipReason } from "#checker/check/decide-verdict.ts";
 import { isEndedBy, isEndedByFinding, policies, type Policy } from "#checker/check/policy.ts";
 import { toResults } from "#checker/check/to-results.ts";
 import { drawConclusions } from "#checker/core/findings/conclusion.ts";
@@ -543,7 +543,7 @@ specify(
 
 specify(
   "a task that cannot run",
-  ([kind, fields]: [Obstacle["kind"], Partial<Task>]) =>
+  ([kind, fields]: [SkipReason["kind"], Partial<Task>]) =>
     format(decideOmission(buildTask({ ...policies.required, ...fields }), { kind, reason: "" })),
   {
     "not checked (skipped)": { "the user has skipped it": ["skipped", {}] },

@@ -38,7 +38,7 @@ test("an attempt returns the first goal that the cluster misses", () => {
   expect(attemptRecovery(startRun(ignoresAppends), catchUp)?.name).toBe("catchUp");
 });
 
-test("a cluster without a running majority owes no leader", () => {
+test("a cluster without a running majority need not have a leader", () => {
   const neverVotes = `if (input.message?.type === "MsgVote") ${ignore}`;
 
   expect(attemptRecovery(startRun(neverVotes, [3]), elect)?.name).toBe("elect");

@@ -58,7 +58,7 @@ export function computeCausalOrder(history: LogHistory): CausallyOrderedEvents {
 }
 
 /** Timestamps in whole seconds can be this far apart even after their correction. */
-const maxClockErrorMs = 2000;
+const maxRoundingErrorMs = 2000;
 
 /**
  * Pairs the line that records the receipt of a message with the line that records its sending.
@@ -83,7 +83,7 @@ function findSendingLine(
 
   // A candidate repeats its requests, and its log may begin after the one that was received.
   const latenessMs = measureLatenessMs(line);
-  const isOtherRequest = !isCertain && latenessMs !== null && latenessMs > maxClockErrorMs;
+  const isOtherRequest = !isCertain && latenessMs !== null && latenessMs > maxRoundingErrorMs;
   return isOtherRequest ? [] : [[received, line]];
 }
 
@@ -179,7 +179,7 @@ function chooseNextLine(
       line.source === "raft" &&
       line.parsed.kind === "leaseNotExpired" &&
       ms !== null &&
-      ms + maxClockErrorMs < earliest.sortMs,
+      ms + maxRoundingErrorMs < earliest.sortMs,
   );
   return overdue ?? earliest;
 }

@@ -58,7 +58,7 @@ function followsInOneLog(first: LogLine, second: LogLine): boolean {
 const usualClockErrorMs = 2000;
 
 /** No two time zones are further apart. */
-const maxClockErrorMs = 26 * 3_600_000;
+const maxTimeZoneDifferenceMs = 26 * 3_600_000;
 
 /** Returns a peer's line in which the member has led, campaigned or voted before its empty start. */
 function findEarlierPart(
@@ -75,7 +75,9 @@ function findEarlierPart(
 
   const gapMs = measureGapMs(sighting, start) ?? 0;
   if (gapMs <= usualClockErrorMs) return undefined;
-  return gapMs <= maxClockErrorMs && isSameHistory(sighting, member, peer) ? undefined : sighting;
+  return gapMs <= maxTimeZoneDifferenceMs && isSameHistory(sighting, member, peer)
+    ? undefined
+    : sighting;
 }
 
 /**

@@ -6,7 +6,7 @@
  * step is not given one of etcd's.
  */
 
-import { isLeaderMessageType, type VoteObstacle } from "#traces/format/election-events.ts";
+import { isLeaderMessageType, type VoteRejectionReason } from "#traces/format/election-events.ts";
 import type { TraceMessage } from "#traces/format/model-schema.ts";
 import { isCandidateLogStale } from "#traces/format/raft-lines.ts";
 import { findTerm } from "#traces/render/member-state.ts";
@@ -56,7 +56,8 @@ function deriveVote(
   const vote = { member, candidate, term, hasStaleLog, isPreVote };
 
   const response = sent.find((message) => message.to === candidate && isVoteResponse(message));
-  if (response?.reject) return { kind: "rejected", ...vote, ...findObstacle(transition, request) };
+  if (response?.reject)
+    return { kind: "rejected", ...vote, ...findRejectionReason(transition, request) };
   if (response !== undefined) {
     const isUnrecorded = !isPreVote && after.term <= term && after.vote !== candidate;
     return { kind: "granted", ...vote, isUnrecorded };
@@ -77,7 +78,10 @@ function deriveVote(
 const answersAsBase = ({ differs = [] }: Transition): boolean => !differs.includes("sent");
 
 /** Finds what rules out a vote, apart from the logs. */
-function findObstacle(transition: Transition, { from, term = 0 }: TraceMessage): VoteObstacle {
+function findRejectionReason(
+  transition: Transition,
+  { from, term = 0 }: TraceMessage,
+): VoteRejectionReason {
   const { before } = transition;
   if (!answersAsBase(transition)) return {};
   // In a higher term, the member has neither a vote nor a leader.

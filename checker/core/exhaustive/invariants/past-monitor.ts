@@ -2,7 +2,7 @@
  * Watches the steps of a search, to tell whether its states imply an invariant for whole histories.
  *
  * It knows two arguments, of which either is enough. The usual one is Raft's own proof: if every step
- * obeys the rules of step-rules.ts, no history can violate the invariants. That proof needs an undamaged
+ * obeys the rules of step-rules.ts, no history can violate the invariants. That proof needs a consistent
  * initial state and unchanged majorities, so it fails if, say, the membership changes. For such scenarios
  * there is the argument of term-order.ts.
  */

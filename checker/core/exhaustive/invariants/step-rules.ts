@@ -30,19 +30,19 @@
  *   reads an old commit index, so a restart may forget it.
  */
 
-import { hasFalseAcknowledgment, mayBeDamaged } from "#model/cluster/damage.ts";
-import type { Scenario } from "#model/cluster/scenarios.ts";
-import { noNode, type NodeId } from "#model/raft/ids.ts";
-import { isLogAtLeastAsUpToDate, lastIndex, lastTerm, termAt } from "#model/raft/log.ts";
-import type { Message } from "#model/raft/message.ts";
-import type { LogEntryRun, NodeState, RaftLog } from "#model/raft/node.ts";
-import { quorumSize } from "#model/raft/quorum.ts";
 import * as invariants from "#checker/core/properties/invariants.ts";
 import {
   findFirstLogConflict,
   findMissingEntry,
   listVotes,
 } from "#checker/core/properties/invariants.ts";
+import { hasFalseAcknowledgment, mayStartInconsistent } from "#model/cluster/inconsistent-start.ts";
+import type { Scenario } from "#model/cluster/scenarios.ts";
+import { noNode, type NodeId } from "#model/raft/ids.ts";
+import { isLogAtLeastAsUpToDate, lastIndex, lastTerm, termAt } from "#model/raft/log.ts";
+import type { Message } from "#model/raft/message.ts";
+import type { LogEntryRun, NodeState, RaftLog } from "#model/raft/node.ts";
+import { quorumSize } from "#model/raft/quorum.ts";
 
 /** One member's step, which may also be a crash or a compaction. */
 export interface MonitoredStep {
@@ -347,7 +347,7 @@ export class StepRuleMonitor {
       hasFalseAcknowledgment(initial);
     if (isRecordDoubtful) this.#broken.add(reportsTruly);
 
-    if (mayBeDamaged(scenario)) this.#broken.add(startsIntact);
+    if (mayStartInconsistent(scenario)) this.#broken.add(startsIntact);
     // A restart just before the initial state may have lowered the commit index that the scenario gives.
     if (scenario.cluster?.some(({ commit }, i) => commit > initial[i]!.commit))
       this.#broken.add(keepsCommitIndex);

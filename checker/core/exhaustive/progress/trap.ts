@@ -32,7 +32,7 @@ import { searchBreadthFirst } from "#checker/core/explore/bfs.ts";
 import { Exploration } from "#checker/core/explore/search.ts";
 import { followWrite, anyWrite } from "#checker/core/properties/client-write.ts";
 import { eventuallyRecovers, type RecoveryGoal } from "#checker/core/properties/recovery.ts";
-import { isExcused } from "#checker/core/properties/must-recover.ts";
+import { isExemptFromRecovery } from "#checker/core/properties/must-recover.ts";
 import { TermNormalizationError } from "#checker/core/variant-steps/step-call.ts";
 
 export interface TrapSearchResult {
@@ -172,7 +172,7 @@ const defineStaysTrapped = (goal: RecoveryGoal, quorum: QuorumRule | undefined):
   ...eventuallyRecovers,
   source: goal.name,
   checkState: ({ localStates, shared }) =>
-    goal.isMet?.(localStates, quorum, shared) === true || isExcused(localStates, quorum)
+    goal.isMet?.(localStates, quorum, shared) === true || isExemptFromRecovery(localStates, quorum)
       ? goal.task
       : null,
   checkTransition: (before, after) => (goal.isServed?.(before, after) ? goal.task : null),

@@ -39,7 +39,7 @@
  *    this violates none. Its leaders conflict with no later one, by 3. Its commit indexes and votes are in the
  *    nodes of the search. The only new entries of its terms come from the first term's leader, which already has
  *    all others of that term. A state that may lack this, or any other invariant of Raft, is declined
- *    (model/cluster/damage.ts).
+ *    (model/cluster/inconsistent-start.ts).
  *
  * `cuts` is checked on every transition of the search, and tested on the audit's sample, whose random executions
  * begin in the scenario. The other demands concern only the initial state, and this file checks them.
@@ -81,7 +81,7 @@ export interface ScenarioStart {
 const maxInitialCuts = 10;
 
 /**
- * @param setup - The caller must have ruled out the features that the argument does not cover, such as damage.
+ * @param setup - The caller must have ruled out the features that the argument does not cover, such as an inconsistent start.
  * @throws ProofFailure if the argument does not cover the initial state.
  */
 export function createScenarioStart(setup: ModelSetup, maxNewEntries: number): ScenarioStart {

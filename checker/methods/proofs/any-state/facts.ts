@@ -25,7 +25,7 @@ import {
   runInput,
   type Protocol,
 } from "./checked-steps.ts";
-import { campaignerLog, createTaughtNode, listRepresentatives } from "./representatives.ts";
+import { campaignerLog, createNodeInHigherTerm, listRepresentatives } from "./representatives.ts";
 
 /** @throws ProofFailure if a fact is not true of the protocol. */
 export function checkFacts(protocol: Protocol): void {
@@ -73,8 +73,8 @@ function checkFollowing(before: NodeState, protocol: Protocol): void {
   }
   for (const term of [before.term + 1, before.term + 2].map(asTerm)) {
     const { node, sent } = deliver(before, { type: "MsgAppResp", term }, protocol);
-    const isTaught = isUnchanged(createTaughtNode(before, term, protocol.rules), node);
-    assertProved(isTaught && sent.length === 0, "a response teaches a higher term (F3)");
+    const adoptsTerm = isUnchanged(createNodeInHigherTerm(before, term, protocol.rules), node);
+    assertProved(adoptsTerm && sent.length === 0, "a response teaches a higher term (F3)");
   }
 }
 

@@ -158,7 +158,7 @@ function createTally(
 }
 
 /** Returns what becomes of any node that learns a higher term from a response (F3 in README.md). */
-export const createTaughtNode = (
+export const createNodeInHigherTerm = (
   { id, log, commit }: NodeState,
   term: Term,
   rules: RaftRules,

@@ -15,7 +15,7 @@ import {
 import { safetyProperties } from "#checker/core/properties/properties.ts";
 import { untimedProof } from "#checker/methods/proofs/untimed/untimed-proof.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
-import { mayBeDamaged } from "#model/cluster/damage.ts";
+import { mayStartInconsistent } from "#model/cluster/inconsistent-start.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import { worstOf } from "#test/checker/check/support.ts";
 import { simulateRecovery } from "#test/checker/methods/simulation/simulate.support.ts";
@@ -152,7 +152,10 @@ async function compareInvariants(setup: ModelSetup): Promise<("holds" | "violate
   return safetyProperties.flatMap(({ name }, i) => {
     const expected = unreduced.violations[i] === null ? "holds" : "violated";
     if (expected === "violated")
-      expect(mayBeDamaged(setup.scenario), `${name} is violated without damage`).toBe(true);
+      expect(
+        mayStartInconsistent(setup.scenario),
+        `${name} is violated from a consistent start`,
+      ).toBe(true);
     else if (explainIncompleteSearch(unreduced).length > 0) return [];
     const verdicts = decided
       .filter(({ property }) => property.name === name)
@@ -215,7 +218,7 @@ extendedTest(
   },
 );
 
-test("a state that Raft has reached is not taken for a damaged one", (context) =>
+test("a state that Raft has reached is not taken for an inconsistent one", (context) =>
   assertForAll(
     context,
     arbitraryConfig(
@@ -225,7 +228,7 @@ test("a state that Raft has reached is not taken for a damaged one", (context) =
     ),
     50,
     async (config) => {
-      expect(mayBeDamaged(tryResolveModel(config)!.scenario)).toBe(false);
+      expect(mayStartInconsistent(tryResolveModel(config)!.scenario)).toBe(false);
     },
   ));
 

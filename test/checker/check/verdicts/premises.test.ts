@@ -159,7 +159,7 @@ const longer = {
 };
 
 /** Changes to the members a, b and c of a healthy cluster that a leads. Each breaks one invariant. */
-const damages: Record<string, Partial<InitialMember>[]> = {
+const inconsistencies: Record<string, Partial<InitialMember>[]> = {
   "a lost vote": [{}, { ...backup, term: 2, vote: null }, backup],
   "a vote for a restored member": [{}, { ...backup, term: 2, vote: "c" }, backup],
   "two leaders in one term": [{}, { role: "leader", vote: "b" }],
@@ -183,8 +183,8 @@ const damages: Record<string, Partial<InitialMember>[]> = {
   ],
 };
 
-for (const [damage, changes] of Object.entries(damages)) {
-  test(`the arguments that assume Raft's invariants decline ${damage}`, () => {
+for (const [inconsistency, changes] of Object.entries(inconsistencies)) {
+  test(`the arguments that assume Raft's invariants decline ${inconsistency}`, () => {
     for (const applied of [[], changes]) {
       const cluster = [..."abc"].map((name, i): InitialMember => ({
         name,

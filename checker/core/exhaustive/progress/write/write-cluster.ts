@@ -2,7 +2,7 @@
  * Builds the model in which the write of `EventuallyCommitted` is followed, and its initial states.
  *
  * It is the scenario's cluster with three changes. The shared state records what has become of the write.
- * No fault and no other request can occur. And an execution ends as soon as the client is owed nothing
+ * No fault and no other request can occur. And an execution ends as soon as nothing is required for the client
  * more, so that the graph does not go on to repeat all of the cluster's heartbeats.
  *
  * With the built-in rules, one order of deliveries is enough, for the reasons given in
@@ -83,7 +83,7 @@ function followsEnd(write: WriteHistory, effect: SharedEffect, extent: WriteExte
   return !write.endsJoint && write.connected.every((id) => write.committedBy.includes(id));
 }
 
-/** A member that is cut off from the leader owes the client nothing. */
+/** Nothing is required of a member that is cut off from the leader. */
 const submitsToOutsider = ({ connected }: WriteHistory, effect: SharedEffect): boolean =>
   effect.spends === "proposals" && connected.every((id) => id !== effect.processIndex + 1);
 

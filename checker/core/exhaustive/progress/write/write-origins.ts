@@ -1,15 +1,15 @@
 /**
  * Selects the states of a scenario's graph in which a client submits the write of `EventuallyCommitted`.
  *
- * Take a cluster whose leader has crashed. A write during the election may be lost, so nothing is owed
+ * Take a cluster whose leader has crashed. A write during the election may be lost, so nothing is required
  * there. Then a new leader catches its followers up, and finally it only sends heartbeats. In these last
- * two stages, a write is owed something:
+ * two stages, something is required for a write:
  *
  * - A state is *settled* if it lies on a cycle on which time passes under one leader, and nothing happens
  *   that need not. Every fair execution that has a stable leader ends among such states. From one of
  *   them on, any connected member may get the write at any time, and it must be committed.
  * - A state is *early* if it is not settled, but its leader has a quorum and can last until the cluster
- *   settles. There, only a write that the leader appends is owed anything, so it goes straight to the leader.
+ *   settles. There, only a write that the leader appends must commit, so it goes straight to the leader.
  *
  * A settled state is also *stable* if only a fault or a request could depose its leader.
  */

@@ -3,10 +3,10 @@
  *
  * A scenario such as rejoin has no client, so its graph says nothing about a variant that drops every
  * write. To allow a write in each of its states would multiply its size. Instead, a second search begins
- * in those states of the first in which a write is owed something (see write-origins.ts). It follows that
+ * in those states of the first in which something is required for a write (see write-origins.ts). It follows that
  * one write, and looks for a fair cycle on which the client is still waiting.
  *
- * properties/client-write.ts defines what the client is owed. The write may also violate an invariant
+ * properties/client-write.ts defines what is required for it. The write may also violate an invariant
  * on its way, which unsafe-writes.ts reports.
  */
 
@@ -79,7 +79,7 @@ export async function searchClientWrite(
   if (isViolated(committed) || stable.length === 0 || !needsSecondSearch(first))
     return { findings: [committed, ...unsafe], searches: [first.statistics] };
 
-  // A leader that only a fault could depose owes the commit even if the write itself deposes it.
+  // A leader that only a fault could depose must commit even if the write itself deposes it.
   const second = await exploreWrites(request, { settled: stable, early: [] }, "acrossLeaders");
   const final = await concludeWrites(second, committed);
   return {

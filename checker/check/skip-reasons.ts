@@ -9,23 +9,23 @@ import { isStartAllowed } from "#checker/variants/design.ts";
 import { hasPowerLosses } from "#model/cluster/scenarios.ts";
 import { findTimingConflict } from "#model/cluster/timing.ts";
 import { describeLack, findUnsupportedUse } from "#model/cluster/unsupported.ts";
-import { hasCarefulOperator } from "#model/cluster/upgrades.ts";
-import type { Obstacle } from "./decide-verdict.ts";
+import { isRollingRestart } from "#model/cluster/upgrades.ts";
+import type { SkipReason } from "./decide-verdict.ts";
 import type { Search } from "./searches.ts";
 
 export const excludesStart = "the module's allowsStart or quorum excludes the initial state";
 
-export function findObstacle(
+export function findSkipReason(
   search: Search,
   property: Property,
   skipped: readonly string[],
-): Obstacle | undefined {
-  const { scope, setup, obstacle } = search;
+): SkipReason | undefined {
+  const { scope, setup, skipReason } = search;
   // A property that presupposes a skipped one would fail for the same reason.
   const required = outlastsPremise(search, property) ? [property] : withPremises([property]);
   if (required.some(({ name }) => skipped.some((each) => matchesName(each, name))))
     return { kind: "skipped", reason: "--skip leaves it out" };
-  if (obstacle !== undefined) return obstacle;
+  if (skipReason !== undefined) return skipReason;
 
   const lack =
     (property.kind === "reads" ? describeLack(setup.variant, "reads") : null) ??
@@ -53,20 +53,20 @@ export function findObstacle(
  * still commit a write. If they livelock too, the result is skipped afterwards (see decide-verdict.ts).
  */
 function outlastsPremise({ setup, progressOptions }: Search, property: Property): boolean {
-  if (!hasCarefulOperator(setup.scenario)) return false;
+  if (!isRollingRestart(setup.scenario)) return false;
   if (submitsWrite(property)) return progressOptions?.writesOnlyWhenSettled === true;
   return isWorstCase(property) && property.getLimit === undefined;
 }
 
 /**
- * Without PreVote, a member that returns can depose one leader after another. So under faults, a mixture owes a
- * stable leader only if both variants have that rule. It always owes one to the careful operator.
+ * Without PreVote, a member that returns can depose one leader after another. So under faults, a mixture must have a
+ * stable leader only if both variants have that rule. A rolling restart always requires one.
  */
 function explainTolerableLivelock(
   { variant: { rollout }, scenario }: Search["setup"],
   property: Property,
 ): string | null {
-  if (rollout === undefined || hasCarefulOperator(scenario)) return null;
+  if (rollout === undefined || isRollingRestart(scenario)) return null;
   if (!withPremises([property]).includes(eventuallyStableLeader)) return null;
   const lacking = [rollout.from, rollout.to].find(({ rules }) => !rules.preVote);
   if (lacking === undefined) return null;

@@ -1,5 +1,5 @@
 /**
- * Models the *careful operator* of a rollout. The operator waits until the cluster is healthy, stops one old
+ * Models the *rolling restart* of a rollout. The operator waits until the cluster is healthy, stops one old
  * member, starts it again as a new one after any time, and waits again. Nothing else fails.
  *
  * A transition can read only its own member, but health depends on all of them. So the operator's transitions
@@ -18,13 +18,13 @@ import { versionOf } from "./upgrades.ts";
 const { byOperator, stopsLeader, earlyTimeout, resignation, stepDown } = edgeLabelFlags;
 
 /**
- * Lets a cluster's crashes and transfers occur only when the careful operator would cause them.
+ * Lets a cluster's crashes and transfers occur only when a rolling restart would cause them.
  *
  * A scenario with a transfer is about the healthy mixture that the operator leaves. So that request is the
  * operator's last act, and only later step-downs count. The way there is kept short: only the first restart
  * may be the leader's, and timeouts are as long as possible while a leader runs.
  */
-export function withCarefulOperator(
+export function withRollingRestart(
   cluster: ClusterTransitionSystem,
   { upgrades, budgets }: Scenario,
 ): ClusterTransitionSystem {

@@ -3,7 +3,7 @@
  * is in term 5, knows no leader, and has committed half of the log 444555.
  */
 
-import { hasFalseAcknowledgment, mayBeDamaged } from "#model/cluster/damage.ts";
+import { hasFalseAcknowledgment, mayStartInconsistent } from "#model/cluster/inconsistent-start.ts";
 import {
   buildLeader,
   buildLog,
@@ -16,8 +16,8 @@ import {
 import { specify } from "#test/support/specify.ts";
 
 const classify = (members: MemberSpecOverrides[], scenario = {}): string =>
-  mayBeDamaged(buildScenario({ ...scenario, cluster: buildMemberSpecs(members) }))
-    ? "damaged"
+  mayStartInconsistent(buildScenario({ ...scenario, cluster: buildMemberSpecs(members) }))
+    ? "inconsistent"
     : "intact";
 
 const leader = { role: "leader", lead: 1, vote: 1 } as const;
@@ -33,7 +33,7 @@ specify("a term has one leader", classify, {
     "nobody is left to campaign in its term": [leader, short, short],
     "a term ahead of the majority has had no leader": [{ term: 6 }, {}, {}],
   },
-  damaged: {
+  inconsistent: {
     "two members know different leaders": [leader, {}, { lead: 2 }],
     "a majority has not reached the term of an entry": [{}, behind, behind],
     "a majority has not reached the term of a known leader": [
@@ -60,7 +60,7 @@ specify("a term's entries come from its leader", classify, {
     "a follower has more entries of an earlier term": [leader, {}, { log: "4444444" }],
     "a later term has committed more": [leader, { term: 6, commit: 6 }, {}],
   },
-  damaged: {
+  inconsistent: {
     "they begin at different indexes": uncommitted("445", "455", "445"),
     "they follow different terms": uncommitted("35", "45", "45"),
     "the leader has none": [{ ...leader, ...short }, short, short],
@@ -74,7 +74,7 @@ specify("a commit lasts", classify, {
     "the member that lacks it has a shorter log": [short, short, ...uncommitted("44")],
     "the member that lacks it has an earlier term": [short, short, ...uncommitted("3333")],
   },
-  damaged: {
+  inconsistent: {
     "only a minority has the entry": [short, ...uncommitted("44", "44")],
     "the member that lacks it has a later term": [short, short, ...uncommitted("45")],
   },
@@ -85,7 +85,7 @@ specify(
   (voters: number[]) => classify([{}, {}, ...uncommitted("")], { voters }),
   {
     intact: { "both vote": [1, 2] },
-    damaged: { "one is a learner": [1, 3] },
+    inconsistent: { "one is a learner": [1, 3] },
   },
 );
 

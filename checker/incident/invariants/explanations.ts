@@ -1,5 +1,5 @@
 /**
- * Finds an *excuse* for lines that seem to violate an invariant. Here a member's term seems to decrease:
+ * Finds a harmless *explanation* for lines that seem to violate an invariant. Here a member's term seems to decrease:
  *
  *     1 became follower at term 7
  *     1 is starting a new election at term 3
@@ -16,8 +16,8 @@ import { defaultTickMs } from "#traces/logs/history/timers.ts";
 import { findTermDecreases, type Decrease } from "./member-log.ts";
 import type { LogViolation } from "./violations.ts";
 
-/** Returns a function that words the excuse for a conflict, or returns null if there is none. */
-export function createExcuseFinder(conflicts: readonly LogViolation[], history: LogHistory) {
+/** Returns a function that words the explanation for a conflict, or returns null if there is none. */
+export function createExplanationFinder(conflicts: readonly LogViolation[], history: LogHistory) {
   const unorderedLogs = conflicts
     .filter(({ check }) => check === "TermMonotonic")
     .flatMap(({ lines: [first, second] }) =>
@@ -29,7 +29,7 @@ export function createExcuseFinder(conflicts: readonly LogViolation[], history: 
   );
 
   return ({ lines }: LogViolation): string | null => {
-    // Every excuse is about what lies between two lines.
+    // Every explanation is about what lies between two lines.
     if (lines.length === 1) return null;
     if (mayMixGroups(history))
       return "they may belong to different Raft groups. Give the lines of one group, in order";

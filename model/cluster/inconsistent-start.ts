@@ -18,7 +18,7 @@ type QuorumTest = (isCounted: (member: MemberSpec) => boolean) => boolean;
  * Tests whether a scenario's own cluster may lack an invariant of Raft. If in doubt, as during a
  * membership change, the answer may be true for a state that Raft can reach.
  */
-export function mayBeDamaged({ cluster, voters: ids }: Scenario): boolean {
+export function mayStartInconsistent({ cluster, voters: ids }: Scenario): boolean {
   if (cluster === undefined) return false;
   const membership = { voters: ids ?? cluster.map((_, i) => asNodeId(i + 1)), learners: [] };
   const isQuorum: QuorumTest = (isCounted) =>
