@@ -17,9 +17,9 @@ import {
   initialStatesByScenario,
   listScenarioMembers,
   type InitialMemberSpec,
-} from "#model/cluster/scenarios.ts";
+} from "#model/cluster/scenarios/scenarios.ts";
 import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
-import type { RaftVariant } from "#model/cluster/variants.ts";
+import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import { memoizeByObject } from "#model/memoize.ts";
 import { noNode } from "#model/raft/ids.ts";
 import type { Question } from "./question.ts";

@@ -7,8 +7,8 @@
 
 import { compact } from "es-toolkit";
 
-import { findNextBugFix, findSoleVoterFix, type BugFix } from "#model/cluster/releases.ts";
-import type { RaftVariant } from "#model/cluster/variants.ts";
+import { findNextBugFix, findSoleVoterFix, type BugFix } from "#model/cluster/variants/releases.ts";
+import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import { hasLease } from "#model/raft/rules.ts";
 
 const liveness = "EventuallyStableLeader";

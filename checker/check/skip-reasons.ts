@@ -6,10 +6,10 @@ import { isWorstCase, submitsWrite, type Property } from "#checker/core/properti
 import { isSampledScope } from "#checker/methods/scopes.ts";
 import { matchesName } from "#checker/options/property-files.ts";
 import { isStartAllowed } from "#checker/variants/design.ts";
-import { hasPowerLosses } from "#model/cluster/scenarios.ts";
-import { findTimingConflict } from "#model/cluster/timing.ts";
-import { describeLack, findUnsupportedUse } from "#model/cluster/unsupported.ts";
-import { isRollingRestart } from "#model/cluster/upgrades.ts";
+import { hasPowerLosses } from "#model/cluster/scenarios/scenarios.ts";
+import { findTimingConflict } from "#model/cluster/timers/timing.ts";
+import { describeLack, findUnsupportedUse } from "#model/cluster/variants/unsupported.ts";
+import { isRollingRestart } from "#model/cluster/variants/upgrades.ts";
 import type { SkipReason } from "./decide-verdict.ts";
 import type { Search } from "./searches.ts";
 

@@ -12,19 +12,19 @@ import { describeReason, type Reason } from "#checker/core/findings/reasons.ts";
 import { eventuallyStableLeader } from "#checker/core/properties/progress-properties.ts";
 import { submitsWrite } from "#checker/core/properties/properties.ts";
 import { findTestedAssumptions } from "#checker/methods/tested-assumptions.ts";
-import { budgetDefinitions } from "#model/cluster/budgets.ts";
+import { budgetDefinitions } from "#model/cluster/scenarios/budgets.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { Writable } from "#model/raft/update.ts";
 import { pickDefined } from "#traces/util/pick-defined.ts";
 import { listBounds, withSizes, type Bounds } from "./bounds.ts";
-import type { Coverage, Evidence, Provenance, Result } from "./result.ts";
-import { markCutShort, type Task } from "./task.ts";
 import {
   afterSkippedLivelock,
   decideVerdict,
   failsBySkippedPremise,
   isReported,
 } from "./decide-verdict.ts";
+import type { Coverage, Evidence, Provenance, Result } from "./result.ts";
+import { markCutShort, type Task } from "./task.ts";
 
 /** Returns a result for each conclusion that the task reports. */
 export function toResults(

@@ -9,7 +9,6 @@
 
 import { range } from "es-toolkit";
 
-import { assumesFairTimeouts } from "#model/cluster/collisions.ts";
 import {
   edgeLabelFlags,
   faultOrRepairLabels,
@@ -17,7 +16,24 @@ import {
 } from "#model/cluster/edge-labels.ts";
 import type { ClusterStep } from "#model/cluster/path.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
+import { assumesFairTimeouts } from "#model/cluster/timers/collisions.ts";
+import { findDeclaredQuorum } from "#model/cluster/variants/variant-modules.ts";
 import type { TraceClaim } from "#traces/format/documents.ts";
+import type { ClusterSearchResult } from "./exhaustive/incompleteness.ts";
+import {
+  findLongestPath,
+  prepareGraph,
+  startsWithoutWayToLeader,
+} from "./exhaustive/progress/progress-analysis.ts";
+import { searchFrom, type Answer } from "./exhaustive/progress/search-from.ts";
+import { flagStatesWithLeader } from "./exhaustive/progress/state-flags.ts";
+import { searchWayOut } from "./exhaustive/progress/trap.ts";
+import {
+  flagSettledStates,
+  flagStableSettledStates,
+  optionalLabels,
+} from "./exhaustive/progress/write/write-origins.ts";
+import { createConcreteCluster } from "./judge/concrete-cluster.ts";
 import {
   doubt,
   refute,
@@ -26,26 +42,10 @@ import {
   type Obligation,
   type Ruling,
 } from "./judge/ruling.ts";
-import {
-  flagSettledStates,
-  flagStableSettledStates,
-  optionalLabels,
-} from "./exhaustive/progress/write/write-origins.ts";
-import type { ClusterSearchResult } from "./exhaustive/incompleteness.ts";
-import {
-  findLongestPath,
-  prepareGraph,
-  startsWithoutWayToLeader,
-} from "./exhaustive/progress/progress-analysis.ts";
-import { flagStatesWithLeader } from "./exhaustive/progress/state-flags.ts";
-import { createConcreteCluster } from "./judge/concrete-cluster.ts";
-import { searchFrom, type Answer } from "./exhaustive/progress/search-from.ts";
-import { searchWayOut } from "./exhaustive/progress/trap.ts";
 import { isOrdinaryAction } from "./properties/client-write.ts";
-import { dependsOnFairTimeouts, findProgressProperty } from "./properties/properties.ts";
 import { timeToStableLeader } from "./properties/progress-properties.ts";
+import { dependsOnFairTimeouts, findProgressProperty } from "./properties/properties.ts";
 import { recoveryGoals } from "./properties/recovery.ts";
-import { findDeclaredQuorum } from "#model/cluster/variant-modules.ts";
 
 /** Returns the confirmation if it has no obligation or a search shows the obligation, and otherwise an objection. */
 export function searchObligation(execution: Execution, confirmation: Confirmation): Ruling {

@@ -3,8 +3,8 @@
 import { checkModel } from "#checker/core/check-model.ts";
 import { findProperty, safetyProperties } from "#checker/core/properties/properties.ts";
 import { defaultSearchConfig, overrideSearchConfig } from "#model/cluster/config.ts";
-import { builtInScenarios } from "#model/cluster/scenarios.ts";
-import { etcdVariants } from "#model/cluster/variants.ts";
+import { builtInScenarios } from "#model/cluster/scenarios/scenarios.ts";
+import { etcdVariants } from "#model/cluster/variants/variants.ts";
 
 // Three members, one of which has just rebooted. Every message arrives before the next tick.
 const scenario = builtInScenarios.find(({ name }) => name === "rejoin")!;

@@ -2,8 +2,8 @@
 
 import type { Result } from "#checker/check/result.ts";
 import type { RecoveryTimeEstimate } from "#checker/core/findings/recovery-estimate.ts";
-import type { Scenario } from "#model/cluster/scenarios.ts";
-import type { RaftVariant } from "#model/cluster/variants.ts";
+import type { Scenario } from "#model/cluster/scenarios/scenarios.ts";
+import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import type { Analysis } from "./explain/analysis.ts";
 import type { Match } from "./explain/match.ts";
 import type { IncidentReport, RemedyRow } from "./schema.ts";

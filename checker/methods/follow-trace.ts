@@ -8,11 +8,15 @@
 
 import { sortBy, union } from "es-toolkit";
 
+import { createReplayModel } from "#checker/core/confirm.ts";
+import { readSetup } from "#checker/core/exhaustive/traces/concrete-steps.ts";
+import type { Property } from "#checker/core/properties/properties.ts";
+import { ensureVariantModuleLoaded } from "#checker/variants/load.ts";
 import type { ClusterAction } from "#model/cluster/actions.ts";
 import { Path, type ClusterStep } from "#model/cluster/path.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { ClusterState, ClusterTransitionSystem } from "#model/cluster/system.ts";
-import type { RaftVariant } from "#model/cluster/variants.ts";
+import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import type { Message } from "#model/raft/message.ts";
 import type { Trace, TraceStep } from "#traces/format/documents.ts";
 import {
@@ -22,10 +26,6 @@ import {
   type RecordableClusterModel,
 } from "#traces/format/record.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
-import { createReplayModel } from "#checker/core/confirm.ts";
-import { readSetup } from "#checker/core/exhaustive/traces/concrete-steps.ts";
-import type { Property } from "#checker/core/properties/properties.ts";
-import { ensureVariantModuleLoaded } from "#checker/variants/load.ts";
 
 /** What a trace says about its steps. */
 export type TraceClaim = Pick<Trace, "claim" | "reason">;

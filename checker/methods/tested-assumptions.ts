@@ -3,8 +3,8 @@
  * states as one runs the module in only some of them, and tests that the others give the same result.
  */
 
-import { runsModule, type RaftVariant } from "#model/cluster/variants.ts";
 import type { MethodRun } from "#checker/core/findings/method.ts";
+import { runsModule, type RaftVariant } from "#model/cluster/variants/variants.ts";
 
 /** See variants/normalization-audit.ts and proofs/any-network/simulation-audit.ts. */
 export const comparesOnly =

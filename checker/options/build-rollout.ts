@@ -2,11 +2,11 @@
 
 import { isEqual } from "es-toolkit";
 
-import { loadVariant } from "#checker/variants/load.ts";
 import { joinRules } from "#checker/variants/join-variants.ts";
-import { versionField } from "#model/cluster/upgrades.ts";
-import { findModule } from "#model/cluster/variant-modules.ts";
-import type { RaftVariant, Release } from "#model/cluster/variants.ts";
+import { loadVariant } from "#checker/variants/load.ts";
+import { versionField } from "#model/cluster/variants/upgrades.ts";
+import { findModule } from "#model/cluster/variants/variant-modules.ts";
+import type { RaftVariant, Release } from "#model/cluster/variants/variants.ts";
 import { mayLoseWrites } from "#model/raft/disk.ts";
 import { allowsJointChanges, listDifferingRules } from "#model/raft/rules.ts";
 import { formatList } from "#traces/util/format.ts";

@@ -8,7 +8,7 @@
 
 import { compact } from "es-toolkit";
 
-import type { InitialMemberSpec } from "#model/cluster/scenarios.ts";
+import type { InitialMemberSpec } from "#model/cluster/scenarios/scenarios.ts";
 import { noNode } from "#model/raft/ids.ts";
 
 interface Cluster {

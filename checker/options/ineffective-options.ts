@@ -6,6 +6,7 @@
 
 import { maxBy } from "es-toolkit";
 
+import { listBudgets, listTargetedBudgets } from "#model/cluster/scenarios/budgets.ts";
 import {
   resolveMemberRules,
   builtInScenarios,
@@ -13,23 +14,22 @@ import {
   scenarioHasLateApplication,
   scenarioHasMembershipChanges,
   type Scenario,
-} from "#model/cluster/scenarios.ts";
+} from "#model/cluster/scenarios/scenarios.ts";
+import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
+import { findBorrowedRules } from "#model/cluster/variants/borrowed-rules.ts";
+import { findModule } from "#model/cluster/variants/variant-modules.ts";
+import { lastIndex } from "#model/raft/log.ts";
 import {
   applyConfChange,
   isChangeValid,
   isConfChangeInEffect,
   membershipAt,
 } from "#model/raft/membership.ts";
-import { lastIndex } from "#model/raft/log.ts";
 import type { Membership } from "#model/raft/node.ts";
 import { allowsJointChanges } from "#model/raft/rules.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
 import { formatOptionName, type ModelOptions } from "./schema.ts";
 import { findUnusableBudgets, listInitialMembers } from "./unusable-budgets.ts";
-import { UsageError } from "#traces/util/usage-error.ts";
-import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
-import { findBorrowedRules } from "#model/cluster/borrowed-rules.ts";
-import { listBudgets, listTargetedBudgets } from "#model/cluster/budgets.ts";
-import { findModule } from "#model/cluster/variant-modules.ts";
 
 /**
  * Throws `UsageError` if an option or a scenario file allows a fault that can never occur.

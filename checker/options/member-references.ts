@@ -5,7 +5,7 @@
  * Each function throws a `UsageError` that begins with `where` if the text names no member.
  */
 
-import type { FaultyLinkWithBothEnds } from "#model/cluster/scenarios.ts";
+import type { FaultyLinkWithBothEnds } from "#model/cluster/scenarios/scenarios.ts";
 import { asNodeId } from "#model/raft/ids.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 

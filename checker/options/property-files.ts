@@ -4,7 +4,7 @@
  */
 
 import { listModuleInvariants } from "#checker/core/variant-steps/loaded-module.ts";
-import type { RaftVariant } from "#model/cluster/variants.ts";
+import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import { isString, pick, uniqBy } from "es-toolkit";
 
 import {

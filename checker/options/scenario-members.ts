@@ -7,15 +7,18 @@
  * becomes a running follower of member 2, which has committed nothing and voted for nobody.
  */
 
-import { defaultMemberIdentities, type InitialMemberSpec } from "#model/cluster/scenarios.ts";
+import {
+  defaultMemberIdentities,
+  type InitialMemberSpec,
+} from "#model/cluster/scenarios/scenarios.ts";
 import { asNodeId, noNode } from "#model/raft/ids.ts";
 import type { ConfChange } from "#model/raft/node.ts";
+import { findInitialClusterStateError } from "#traces/format/initial-cluster.ts";
 import type {
   ScenarioFile,
   ScenarioFileChange,
   ScenarioFileMember,
 } from "#traces/format/input-files.ts";
-import { findInitialClusterStateError } from "#traces/format/initial-cluster.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { findMemberNumber } from "./member-references.ts";
 

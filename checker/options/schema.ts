@@ -8,7 +8,7 @@ import {
   budgetDefinitions,
   type FaultBudgets,
   type BudgetNameWith,
-} from "#model/cluster/budgets.ts";
+} from "#model/cluster/scenarios/budgets.ts";
 import { reductionSwitchNames, type ReductionSwitch } from "#model/reductions/registry.ts";
 import type { ScenarioFile } from "#traces/format/input-files.ts";
 import {

@@ -12,11 +12,11 @@
 
 import { camelCase, uniqBy } from "es-toolkit";
 
-import { listScenarioMembers, type Scenario } from "#model/cluster/scenarios.ts";
+import { listScenarioMembers, type Scenario } from "#model/cluster/scenarios/scenarios.ts";
 import type { MemberRuleOverrides } from "#model/raft/rules.ts";
 import { memberOverridesSchema, raftRuleFieldSchemas } from "#traces/format/model-schema.ts";
-import { findSchemaError } from "#traces/format/schema-errors.ts";
 import { toScenarioFile } from "#traces/format/scenario-file.ts";
+import { findSchemaError } from "#traces/format/schema-errors.ts";
 import { parseDurationMs } from "#traces/util/duration.ts";
 import { formatUnknownNameError } from "#traces/util/suggest.ts";
 import { UsageError } from "#traces/util/usage-error.ts";

@@ -9,7 +9,7 @@
 import { difference, maxBy, sortBy } from "es-toolkit";
 import { produce, type Draft } from "immer";
 
-import type { Scenario } from "#model/cluster/scenarios.ts";
+import type { Scenario } from "#model/cluster/scenarios/scenarios.ts";
 import type { ScenarioFileMember } from "#traces/format/input-files.ts";
 import { toScenarioFile } from "#traces/format/scenario-file.ts";
 import { pickDefined } from "#traces/util/pick-defined.ts";

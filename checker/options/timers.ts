@@ -11,8 +11,8 @@
 
 import { mapValues } from "es-toolkit";
 
-import { listMemberSpecs } from "#model/cluster/initial-state.ts";
-import { resolveMemberRules, type Scenario } from "#model/cluster/scenarios.ts";
+import { listMemberSpecs } from "#model/cluster/scenarios/initial-state.ts";
+import { resolveMemberRules, type Scenario } from "#model/cluster/scenarios/scenarios.ts";
 import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
 import { maxPauseTicks, type Duration } from "#traces/format/model-schema.ts";
 import { parseDurationMs } from "#traces/util/duration.ts";

@@ -6,17 +6,17 @@
  * A *target* is a member that faults may strike.
  */
 
-import type { BudgetName } from "#model/cluster/budgets.ts";
-import { guaranteesOf } from "#model/cluster/guarantees.ts";
-import { createInitialState } from "#model/cluster/initial-state.ts";
 import { isLinkUp, knowsLeader, type Member } from "#model/cluster/member.ts";
+import type { BudgetName } from "#model/cluster/scenarios/budgets.ts";
+import { createInitialState } from "#model/cluster/scenarios/initial-state.ts";
 import {
   hasPowerLosses,
   resolveMemberRules,
   scenarioHasMembershipChanges,
-} from "#model/cluster/scenarios.ts";
+} from "#model/cluster/scenarios/scenarios.ts";
 import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
-import { findModule } from "#model/cluster/variant-modules.ts";
+import { guaranteesOf } from "#model/cluster/variants/guarantees.ts";
+import { findModule } from "#model/cluster/variants/variant-modules.ts";
 import { mayLoseWrites } from "#model/raft/disk.ts";
 import { membershipOf } from "#model/raft/membership.ts";
 import { quorumSizeOf } from "#model/raft/quorum.ts";

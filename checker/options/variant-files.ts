@@ -12,8 +12,8 @@ import { attempt } from "es-toolkit";
 
 import { loadVariant, toVariantName } from "#checker/variants/load.ts";
 import { mutantVariants } from "#checker/variants/mutants.ts";
-import { findReleaseVariant, latestKnownPatchVersions } from "#model/cluster/releases.ts";
-import { etcdVariants, type RaftVariant } from "#model/cluster/variants.ts";
+import { findReleaseVariant, latestKnownPatchVersions } from "#model/cluster/variants/releases.ts";
+import { etcdVariants, type RaftVariant } from "#model/cluster/variants/variants.ts";
 import { variantFileSchema, type VariantFile } from "#traces/format/input-files.ts";
 import { parseDocument } from "#traces/format/read.ts";
 import { toPlainData } from "#traces/util/plain-data.ts";

@@ -4,8 +4,8 @@
  */
 
 import type { ClusterAction } from "#model/cluster/actions.ts";
+import { awaitsDisk } from "#model/cluster/faults/power-loss.ts";
 import type { Member } from "#model/cluster/member.ts";
-import { awaitsDisk } from "#model/cluster/power-loss.ts";
 import { nameMembers } from "#traces/format/member-names.ts";
 import { toTraceMessage } from "#traces/format/record.ts";
 import { Prose } from "#traces/render/html/page-helpers.tsx";

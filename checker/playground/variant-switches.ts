@@ -3,7 +3,7 @@
  * For example, a branch in etcd-3.4 goes on in etcd-3.4+prevote. No member restarts for that.
  */
 
-import { modelsMembership } from "#model/cluster/borrowed-rules.ts";
+import { modelsMembership } from "#model/cluster/variants/borrowed-rules.ts";
 import {
   appendTimeRules,
   appendTimeSuffix,
@@ -13,7 +13,7 @@ import {
   selectJointRules,
   withSetting,
   type RaftVariant,
-} from "#model/cluster/variants.ts";
+} from "#model/cluster/variants/variants.ts";
 import { allowsJointChanges } from "#model/raft/rules.ts";
 import { findClosestVariant } from "#traces/render/configuration.ts";
 import { UsageError } from "#traces/util/usage-error.ts";

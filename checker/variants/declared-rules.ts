@@ -12,8 +12,8 @@
 
 import { mapValues, pickBy } from "es-toolkit";
 
-import { declareUnsupported } from "#model/cluster/unsupported.ts";
-import { declaredSuffix, withSetting, type RaftVariant } from "#model/cluster/variants.ts";
+import { declareUnsupported } from "#model/cluster/variants/unsupported.ts";
+import { declaredSuffix, withSetting, type RaftVariant } from "#model/cluster/variants/variants.ts";
 import { listRuleValues, type VersionRules } from "#model/raft/rules.ts";
 import type { VariantModule } from "./types.ts";
 

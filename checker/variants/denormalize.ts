@@ -22,7 +22,7 @@ import {
   logIndexFieldNames,
   mapNumericFields,
   termFieldNames,
-} from "#model/cluster/numbered-fields.ts";
+} from "#model/cluster/keys/numbered-fields.ts";
 import { asLogIndex, asTerm, noTerm, type LogIndex, type Term } from "#model/raft/ids.ts";
 import type { Message } from "#model/raft/message.ts";
 import type { LogEntryRun, NodeState } from "#model/raft/node.ts";

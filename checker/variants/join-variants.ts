@@ -20,14 +20,15 @@ import {
   type ConcreteTimeoutStepFunction as Step,
   type InputWithChosenTimeouts as Input,
 } from "#checker/core/variant-steps/step-call.ts";
-import { listDrawnNodes, mergeDrawnNodes } from "#model/cluster/open-timeouts.ts";
-import { declareUnsupported, listUnsupported } from "#model/cluster/unsupported.ts";
-import { versionField, versionOf, type Version } from "#model/cluster/upgrades.ts";
-import type { ModuleStart } from "#model/cluster/variant-modules.ts";
-import type { RaftVariant, Rollout } from "#model/cluster/variants.ts";
+import { listDrawnNodes, mergeDrawnNodes } from "#model/cluster/timers/open-timeouts.ts";
+import { declareUnsupported, listUnsupported } from "#model/cluster/variants/unsupported.ts";
+import { versionField, versionOf, type Version } from "#model/cluster/variants/upgrades.ts";
+import type { ModuleStart } from "#model/cluster/variants/variant-modules.ts";
+import type { RaftVariant, Rollout } from "#model/cluster/variants/variants.ts";
 import { memoizeByObject } from "#model/memoize.ts";
 import { stepWithoutOutput } from "#model/raft/inputs.ts";
 import type { NodeState, VariantModuleState } from "#model/raft/node.ts";
+import { quorumSize } from "#model/raft/quorum.ts";
 import { listDifferingRules, type RaftRules, type VersionRules } from "#model/raft/rules.ts";
 import { copyNode, copyWith } from "#model/raft/update.ts";
 import { formatList } from "#traces/util/format.ts";
@@ -38,7 +39,6 @@ import { runWithoutCoverage } from "./coverage.ts";
 import { createModuleStart } from "./module-start.ts";
 import { OwnStateCodec } from "./own-state.ts";
 import { multiplyWithinLimit, type TermAndIndexConstants } from "./source-constants.ts";
-import { quorumSize } from "#model/raft/quorum.ts";
 
 type Module = LoadedModule & { readonly constants: TermAndIndexConstants };
 

@@ -5,7 +5,7 @@
  * members, a write that completes looks like an instant one whose messages the network has delayed or
  * lost. So only the writes that never complete are modeled: at some point the disk *stalls*, and keeps
  * what it has. A message that waits for it is never sent, and a member that waits for it does nothing
- * more until it loses power (see cluster/power-loss.ts).
+ * more until it loses power (see cluster/faults/power-loss.ts).
  *
  * This covers every execution of a queue only if the network may delay, reorder and lose messages.
  * test/model/write-queue.test.ts compares the two.

@@ -1,5 +1,5 @@
 /**
- * Dead-message elimination. When timers may expire at any time (see cluster/free-timers.ts), a
+ * Dead-message elimination. When timers may expire at any time (see cluster/timers/free-timers.ts), a
  * message may be delayed indefinitely, so removing a message that can never have an effect removes
  * no behavior. The following messages are dead:
  *
@@ -19,13 +19,13 @@
  */
 
 import type { SearchConfig } from "#model/cluster/config.ts";
+import { nodeStateKey } from "#model/cluster/keys/state-keys.ts";
 import type { Member } from "#model/cluster/member.ts";
-import { nodeStateKey } from "#model/cluster/state-keys.ts";
-import { scenarioHasMembershipChanges, type Scenario } from "#model/cluster/scenarios.ts";
+import { scenarioHasMembershipChanges, type Scenario } from "#model/cluster/scenarios/scenarios.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
 import { memoizeByObject } from "#model/memoize.ts";
-import { isResponseType, type Message, type ResponseType } from "#model/raft/message.ts";
 import { noTerm } from "#model/raft/ids.ts";
+import { isResponseType, type Message, type ResponseType } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
 
 /** The responses that case 3 covers. A follower can yet start a pre-vote or a read. */

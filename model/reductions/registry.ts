@@ -4,7 +4,7 @@
  */
 
 import type { SearchConfig, SearchConfigOverrides } from "#model/cluster/config.ts";
-import { startsWithDownMember, type Scenario } from "#model/cluster/scenarios.ts";
+import { startsWithDownMember, type Scenario } from "#model/cluster/scenarios/scenarios.ts";
 import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import {

@@ -12,9 +12,9 @@
  *   restarts the timer but keeps the timeout, so a follower keeps its timeout for a vote request.
  */
 
+import { nodeStateKey } from "#model/cluster/keys/state-keys.ts";
+import type { StepCache } from "#model/cluster/keys/step-cache.ts";
 import { knowsLeader, type Member } from "#model/cluster/member.ts";
-import { nodeStateKey } from "#model/cluster/state-keys.ts";
-import type { StepCache } from "#model/cluster/step-cache.ts";
 import { memoizeByObject } from "#model/memoize.ts";
 import { createTimeoutWithLowerBound } from "#model/raft/election.ts";
 import type { Message } from "#model/raft/message.ts";

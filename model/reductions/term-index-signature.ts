@@ -14,8 +14,8 @@
 
 import { mapValues, memoize } from "es-toolkit";
 
+import { listOwnNumbers } from "#model/cluster/keys/numbered-fields.ts";
 import type { Member } from "#model/cluster/member.ts";
-import { listOwnNumbers } from "#model/cluster/numbered-fields.ts";
 import { memoizeByObject } from "#model/memoize.ts";
 import { noTerm } from "#model/raft/ids.ts";
 import { lastIndex, termAt } from "#model/raft/log.ts";

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 
-import { etcd3_4RaftRules, etcd3_6RaftRules } from "#model/cluster/variants.ts";
+import { etcd3_4RaftRules, etcd3_6RaftRules } from "#model/cluster/variants/variants.ts";
 import { runInteractionTest } from "./interaction.ts";
 
 /** Returns a test in which member 3 receives no message until member 1 has compacted its log. */

@@ -6,18 +6,9 @@
 
 import { partition } from "es-toolkit";
 
-import { selectJointRules } from "#model/cluster/variants.ts";
-import type { RaftEvent } from "#model/raft/events.ts";
-import {
-  runStep,
-  type NodeInput,
-  type RaftHandlerContext,
-  type RaftStepResult,
-} from "#model/raft/inputs.ts";
+import { selectJointRules } from "#model/cluster/variants/variants.ts";
 import { becomeFollower, startElection } from "#model/raft/election.ts";
-import { lastIndex, termAt } from "#model/raft/log.ts";
-import { compactLog, membershipLogFields, membershipOf, votersOf } from "#model/raft/membership.ts";
-import { createMessage, buildSnapshotMessageFields, type Message } from "#model/raft/message.ts";
+import type { RaftEvent } from "#model/raft/events.ts";
 import {
   asLogIndex,
   noIndex,
@@ -27,6 +18,15 @@ import {
   asTerm,
   type NodeId,
 } from "#model/raft/ids.ts";
+import {
+  runStep,
+  type NodeInput,
+  type RaftHandlerContext,
+  type RaftStepResult,
+} from "#model/raft/inputs.ts";
+import { lastIndex, termAt } from "#model/raft/log.ts";
+import { compactLog, membershipLogFields, membershipOf, votersOf } from "#model/raft/membership.ts";
+import { createMessage, buildSnapshotMessageFields, type Message } from "#model/raft/message.ts";
 import type {
   ConfChange,
   RaftLog,

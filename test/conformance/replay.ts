@@ -4,21 +4,11 @@
  */
 
 import {
-  fromRecordedConfChange,
-  fromRecordedMessage,
-  fromRecordedNodeState,
-  toRecordedMessage,
-  toRecordedNodeState,
-  type JsonObject,
-  type JsonValue,
-  type RecordingHeader,
-} from "./records.ts";
-import {
   etcd3_1_4RaftRules,
   etcd3_4RaftRules,
   etcd3_5RaftRules,
   etcd3_6RaftRules,
-} from "#model/cluster/variants.ts";
+} from "#model/cluster/variants/variants.ts";
 import { asLogIndex, asNodeId } from "#model/raft/ids.ts";
 import { stepWithoutOutput, type NodeInput, type RaftStepResult } from "#model/raft/inputs.ts";
 import { canProposeConfChange } from "#model/raft/leader.ts";
@@ -27,6 +17,7 @@ import type { Message } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import { createSnapshotStatusMessage } from "#model/raft/step.ts";
+import { stepOrDefer } from "#test/support/deferring-step.ts";
 import { formatRaftEventAsLogLine } from "#traces/format/raft-lines.ts";
 import { findJsonDifference } from "#traces/util/json-diff.ts";
 import {
@@ -37,7 +28,16 @@ import {
   type RecordedNodeAction,
   type RecordedTrace,
 } from "./recording.ts";
-import { stepOrDefer } from "#test/support/deferring-step.ts";
+import {
+  fromRecordedConfChange,
+  fromRecordedMessage,
+  fromRecordedNodeState,
+  toRecordedMessage,
+  toRecordedNodeState,
+  type JsonObject,
+  type JsonValue,
+  type RecordingHeader,
+} from "./records.ts";
 
 interface ReplaySummary {
   readonly traces: number;

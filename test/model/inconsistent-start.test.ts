@@ -3,7 +3,10 @@
  * is in term 5, knows no leader, and has committed half of the log 444555.
  */
 
-import { hasFalseAcknowledgment, mayStartInconsistent } from "#model/cluster/inconsistent-start.ts";
+import {
+  hasFalseAcknowledgment,
+  mayStartInconsistent,
+} from "#model/cluster/scenarios/inconsistent-start.ts";
 import {
   buildLeader,
   buildLog,

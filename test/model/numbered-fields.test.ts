@@ -9,9 +9,9 @@ import {
   logIndexFieldNames,
   mapNumericFields,
   termFieldNames,
-} from "#model/cluster/numbered-fields.ts";
-import { respaceSortedNumbers } from "#test/support/respace.ts";
+} from "#model/cluster/keys/numbered-fields.ts";
 import { buildLeader, buildMessage, buildPeerProgress } from "#test/support/builders.ts";
+import { respaceSortedNumbers } from "#test/support/respace.ts";
 
 test.for([
   ["term", ["term", "terms", "leaseTerm"]],

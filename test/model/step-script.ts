@@ -26,7 +26,7 @@
  * Every random timeout equals `electionTick`, so scripts are deterministic.
  */
 
-import { createNode } from "#model/raft/restart.ts";
+import { etcd3_1_4RaftRules, etcd3_4RaftRules } from "#model/cluster/variants/variants.ts";
 import {
   asLogIndex,
   noIndex,
@@ -36,16 +36,16 @@ import {
   asTerm,
   type NodeId,
 } from "#model/raft/ids.ts";
-import type { ConfChange, RaftLog, NodeState } from "#model/raft/node.ts";
 import type { NodeInput, RaftStepResult } from "#model/raft/inputs.ts";
-import type { Message, MessageType } from "#model/raft/message.ts";
 import { appendEntryRuns } from "#model/raft/log.ts";
 import { compactNode, membershipOf } from "#model/raft/membership.ts";
+import type { Message, MessageType } from "#model/raft/message.ts";
+import type { ConfChange, RaftLog, NodeState } from "#model/raft/node.ts";
+import { createNode } from "#model/raft/restart.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import { stepNode } from "#model/raft/step.ts";
-import { etcd3_1_4RaftRules, etcd3_4RaftRules } from "#model/cluster/variants.ts";
-import { formatRaftEventAsLogLine } from "#traces/format/raft-lines.ts";
 import { expandEntryTerms } from "#test/support/entry-terms.ts";
+import { formatRaftEventAsLogLine } from "#traces/format/raft-lines.ts";
 
 /**
  * Runs a script, and returns it with the expected output of each block replaced by the actual

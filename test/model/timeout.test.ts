@@ -6,15 +6,15 @@
 import fc from "fast-check";
 import { expect, test } from "vitest";
 
-import { createNode } from "#model/raft/restart.ts";
+import { nodeStateKey } from "#model/cluster/keys/state-keys.ts";
+import { etcd3_1_4RaftRules, etcd3_4RaftRules } from "#model/cluster/variants/variants.ts";
 import { asLogIndex, noNode, asNodeId, asTerm } from "#model/raft/ids.ts";
 import type { NodeInput, RaftStepResult } from "#model/raft/inputs.ts";
-import { nodeStateKey } from "#model/cluster/state-keys.ts";
 import { createMessage } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
+import { createNode } from "#model/raft/restart.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import { stepNode } from "#model/raft/step.ts";
-import { etcd3_1_4RaftRules, etcd3_4RaftRules } from "#model/cluster/variants.ts";
 import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
 import { slowTest } from "#test/support/suite.ts";
 

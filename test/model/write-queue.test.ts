@@ -7,8 +7,8 @@
 import { isEqual, pick } from "es-toolkit";
 import { expect, test } from "vitest";
 
-import { messageKey, nodeStateKey } from "#model/cluster/state-keys.ts";
-import { awaitsDisk, listRestartStates, stallDisk } from "#model/cluster/power-loss.ts";
+import { awaitsDisk, listRestartStates, stallDisk } from "#model/cluster/faults/power-loss.ts";
+import { messageKey, nodeStateKey } from "#model/cluster/keys/state-keys.ts";
 import { applyStall, withoutDisk, type Storage } from "#model/raft/disk.ts";
 import type { RaftStepResult } from "#model/raft/inputs.ts";
 import type { Message } from "#model/raft/message.ts";

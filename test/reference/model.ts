@@ -4,14 +4,14 @@ import type { ClusterAction } from "#model/cluster/actions.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import { overrideSearchConfig } from "#model/cluster/config.ts";
 import type { ClusterEnvironment } from "#model/cluster/environment.ts";
-import { createTimerValueCanonicalizer } from "#model/cluster/free-timers.ts";
 import type { ModelMemberTransition } from "#model/cluster/member-transition.ts";
 import type { Member } from "#model/cluster/member.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
+import { createTimerValueCanonicalizer } from "#model/cluster/timers/free-timers.ts";
+import { findDeclaredQuorum } from "#model/cluster/variants/variant-modules.ts";
 import type { ReadIndexResult } from "#model/raft/inputs.ts";
 import type { Message } from "#model/raft/message.ts";
 import type { NodeState, RaftLog } from "#model/raft/node.ts";
-import { findDeclaredQuorum } from "#model/cluster/variant-modules.ts";
 
 export type { ClusterAction, Member, ModelSetup, NodeState, RaftLog };
 

@@ -4,7 +4,7 @@ import { expect } from "vitest";
 
 import { buildRollout } from "#checker/options/build-rollout.ts";
 import { buildModel, resolveVariant } from "#checker/options/setup.ts";
-import type { UpgradeRule } from "#model/cluster/upgrades.ts";
+import type { UpgradeRule } from "#model/cluster/variants/upgrades.ts";
 import { findCase } from "#test/support/corpus.ts";
 import { checkSetup } from "#test/support/plan.ts";
 import { extendedTest } from "#test/support/suite.ts";

@@ -18,9 +18,9 @@ import {
   hasPowerLosses,
   type InitialMemberSpec,
   type Scenario,
-} from "#model/cluster/scenarios.ts";
-import { etcd3_4RaftRules } from "#model/cluster/variants.ts";
+} from "#model/cluster/scenarios/scenarios.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
+import { etcd3_4RaftRules } from "#model/cluster/variants/variants.ts";
 import type { Message, MessageType } from "#model/raft/message.ts";
 import type { RaftLog, NodeState, PeerProgress } from "#model/raft/node.ts";
 import type { RaftRules, VersionRules } from "#model/raft/rules.ts";

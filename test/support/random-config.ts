@@ -6,24 +6,24 @@
 import fc from "fast-check";
 import type { TestContext } from "vitest";
 
-import { resolveModelOptions } from "#checker/options/setup.ts";
 import { toVariant, type ModelConfig } from "#checker/library/arguments.ts";
-import type { ModelSetup } from "#model/cluster/setup.ts";
-import type { ScenarioFile, VariantFile } from "#traces/format/input-files.ts";
-import { UsageError } from "#traces/util/usage-error.ts";
+import { resolveModelOptions } from "#checker/options/setup.ts";
+import { mutantVariants } from "#checker/variants/mutants.ts";
 import { overrideSearchConfig, type SearchConfigOverrides } from "#model/cluster/config.ts";
-import { etcdVariants, withSetting } from "#model/cluster/variants.ts";
+import { zeroFaultBudgets, type BudgetName } from "#model/cluster/scenarios/budgets.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import { etcdVariants, withSetting } from "#model/cluster/variants/variants.ts";
 import {
   optionalRuleDefinitions,
   requiredRuleDefinitions,
   type RaftRuleDefinition,
 } from "#model/raft/rules.ts";
-import { zeroFaultBudgets, type BudgetName } from "#model/cluster/budgets.ts";
+import type { ScenarioFile, VariantFile } from "#traces/format/input-files.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
+import { generalScenarioNames } from "./builders.ts";
+import { withoutModule } from "./mutants.ts";
 import { arbitraryCluster } from "./random-cluster.ts";
 import { createSeededFastCheckOptions } from "./seeded.ts";
-import { mutantVariants } from "#checker/variants/mutants.ts";
-import { withoutModule } from "./mutants.ts";
-import { generalScenarioNames } from "./builders.ts";
 
 /**
  * A generated configuration. It is plain data that the public API accepts, so a failing case can be

@@ -11,7 +11,7 @@ import {
   initialStatesByScenario,
   type InitialMemberSpec,
   type Scenario,
-} from "#model/cluster/scenarios.ts";
+} from "#model/cluster/scenarios/scenarios.ts";
 import { noNode } from "#model/raft/ids.ts";
 import { listSingleChanges } from "#model/raft/membership.ts";
 import type { SingleChange } from "#model/raft/node.ts";

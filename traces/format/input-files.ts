@@ -2,8 +2,8 @@
 
 import Type from "typebox";
 
-import { scenarioNames } from "#model/cluster/scenarios.ts";
-import type { FaultBudgets } from "#model/cluster/budgets.ts";
+import type { FaultBudgets } from "#model/cluster/scenarios/budgets.ts";
+import { scenarioNames } from "#model/cluster/scenarios/scenarios.ts";
 import type { VersionRules } from "#model/raft/rules.ts";
 import {
   budgetFieldSchemas,

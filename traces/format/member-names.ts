@@ -6,7 +6,7 @@
 import { isPlainObject, mapKeys, mapValues } from "es-toolkit";
 import Type, { type TSchema } from "typebox";
 
-import type { FaultyLinkWithBothEnds } from "#model/cluster/scenarios.ts";
+import type { FaultyLinkWithBothEnds } from "#model/cluster/scenarios/scenarios.ts";
 import { nameSchema, nullableNameSchema } from "./shared-types.ts";
 
 /** The fields that hold a member or none. The model has 0 for none, and a trace has null. */

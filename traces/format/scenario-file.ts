@@ -4,10 +4,10 @@ import {
   listScenarioMembers,
   startsWithNewMember,
   type Scenario,
-} from "#model/cluster/scenarios.ts";
+} from "#model/cluster/scenarios/scenarios.ts";
+import { pickDefined } from "#traces/util/pick-defined.ts";
 import type { ScenarioFile } from "./input-files.ts";
 import { formatNetworkLink, nameMembers } from "./member-names.ts";
-import { pickDefined } from "#traces/util/pick-defined.ts";
 
 /** Lists a scenario's membership changes as a file states them: each with its kind, and its member's name. */
 export function listNamedChanges(scenario: Scenario) {

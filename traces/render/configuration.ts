@@ -2,12 +2,12 @@
 
 import { minBy, pickBy, union } from "es-toolkit";
 
-import { nameBudgets } from "#model/cluster/budgets.ts";
-import { etcdVariants } from "#model/cluster/variants.ts";
+import { nameBudgets } from "#model/cluster/scenarios/budgets.ts";
+import { etcdVariants } from "#model/cluster/variants/variants.ts";
 import type { VersionRules } from "#model/raft/rules.ts";
 import type { Trace } from "#traces/format/documents.ts";
-import { formatCountWithNoun } from "#traces/util/format.ts";
 import { formatNetworkLink } from "#traces/format/member-names.ts";
+import { formatCountWithNoun } from "#traces/util/format.ts";
 
 /** Returns the built-in variant that is closest to some rules, and the rules that differ from it. */
 export function findClosestVariant({ module, ...rules }: VersionRules) {

@@ -2,7 +2,7 @@
 
 import { isEmptyObject, omit } from "es-toolkit";
 
-import { versionField, versionOf } from "#model/cluster/upgrades.ts";
+import { versionField, versionOf } from "#model/cluster/variants/upgrades.ts";
 import type { ExecutionTimeline, MemberStatesByName } from "./timeline.ts";
 
 type Execution = Pick<ExecutionTimeline, "initial" | "steps">;

@@ -13,7 +13,7 @@ import type { Redis } from "ioredis";
 import type { Task } from "#checker/check/task.ts";
 import { hashSourceTexts } from "#checker/variants/compile.ts";
 import { hasUserModule } from "#checker/variants/mutants.ts";
-import type { RaftVariant } from "#model/cluster/variants.ts";
+import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import { toPlainLine } from "#traces/util/format.ts";
 import { getQuorateSourceHash } from "#traces/util/package-files.ts";
 import { UsageError } from "#traces/util/usage-error.ts";

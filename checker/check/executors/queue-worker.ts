@@ -11,7 +11,7 @@ import { delay, noop, uniq } from "es-toolkit";
 
 import { rethrowCrash } from "#checker/check/failures.ts";
 import { isViolation, type Result } from "#checker/check/result.ts";
-import type { RaftVariant } from "#model/cluster/variants.ts";
+import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import { formatList, toPlainLine } from "#traces/util/format.ts";
 import {
   abandoned,

@@ -10,9 +10,9 @@ import { omit } from "es-toolkit";
 
 import type { Question } from "#checker/check/question.ts";
 import { buildModel } from "#checker/options/setup.ts";
-import { createInitialProgress } from "#model/cluster/initial-leader.ts";
-import { listMemberSpecs } from "#model/cluster/initial-state.ts";
-import { listScenarioMembers, type MemberSpec } from "#model/cluster/scenarios.ts";
+import { createInitialProgress } from "#model/cluster/scenarios/initial-leader.ts";
+import { listMemberSpecs } from "#model/cluster/scenarios/initial-state.ts";
+import { listScenarioMembers, type MemberSpec } from "#model/cluster/scenarios/scenarios.ts";
 import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
 import type { PeerProgress } from "#model/raft/node.ts";
 import { formatList } from "#traces/util/format.ts";

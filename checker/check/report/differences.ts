@@ -3,8 +3,12 @@
 import { partition, uniqBy, windowed, without } from "es-toolkit";
 
 import type { Row } from "#checker/check/result.ts";
-import { featureNouns, listUnsupported, type OptionalFeature } from "#model/cluster/unsupported.ts";
-import { declaredSuffix, type RaftVariant } from "#model/cluster/variants.ts";
+import {
+  featureNouns,
+  listUnsupported,
+  type OptionalFeature,
+} from "#model/cluster/variants/unsupported.ts";
+import { declaredSuffix, type RaftVariant } from "#model/cluster/variants/variants.ts";
 import { listRuleValues } from "#model/raft/rules.ts";
 import { formatCountWithNoun, formatList } from "#traces/util/format.ts";
 

@@ -2,9 +2,9 @@
 
 import { compact } from "es-toolkit";
 
+import { findCulprit } from "#checker/check/decide-answer.ts";
 import { describeBug, listFoundBugs } from "#checker/check/known-bugs.ts";
 import { isAboutSafety, isViolation, type Row } from "#checker/check/result.ts";
-import { findCulprit } from "#checker/check/decide-answer.ts";
 import { hasReason } from "#checker/core/findings/finding.ts";
 import { eventuallyStableLeader } from "#checker/core/properties/progress-properties.ts";
 import { findProperty } from "#checker/core/properties/properties.ts";
@@ -14,8 +14,8 @@ import {
   findNextBugFix,
   findReleaseVariant,
   type BugFix,
-} from "#model/cluster/releases.ts";
-import type { RaftVariant } from "#model/cluster/variants.ts";
+} from "#model/cluster/variants/releases.ts";
+import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { formatList } from "#traces/util/format.ts";
 import { coversOneScenario } from "./table.ts";

@@ -17,8 +17,8 @@ import { findPremise } from "#checker/core/properties/implications.ts";
 import { eventuallyCommitted } from "#checker/core/properties/progress-properties.ts";
 import { findProperty, safetyProperties } from "#checker/core/properties/properties.ts";
 import { listModuleInvariants } from "#checker/core/variant-steps/loaded-module.ts";
-import { healthyCondition } from "#model/cluster/rolling-restart.ts";
-import { runsModule, type Rollout } from "#model/cluster/variants.ts";
+import { healthyCondition } from "#model/cluster/faults/rolling-restart.ts";
+import { runsModule, type Rollout } from "#model/cluster/variants/variants.ts";
 import { listDifferingRules } from "#model/raft/rules.ts";
 import {
   formatCountWithNoun,

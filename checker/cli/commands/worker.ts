@@ -5,11 +5,11 @@ import type { Command } from "commander";
 import { loadWithTimeout } from "#checker/check/executors/endless-calls.ts";
 import { connectToRedis } from "#checker/check/executors/queue-connection.ts";
 import { serveQueue } from "#checker/check/executors/queue-worker.ts";
-import { resolveVariant } from "#checker/options/setup.ts";
 import { runInterruptibly } from "#checker/cli/interrupt.ts";
+import { resolveVariant } from "#checker/options/setup.ts";
 import { isModulePath } from "#checker/variants/compile.ts";
 import { hasUserModule } from "#checker/variants/mutants.ts";
-import type { RaftVariant } from "#model/cluster/variants.ts";
+import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import {
   collectRepeatedOption,

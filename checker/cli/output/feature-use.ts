@@ -1,7 +1,7 @@
 /** Reads from a counterexample how a module treats a feature, so that a hint is given only where it fits. */
 
 import { comparedNodeFields } from "#checker/core/variant-steps/compare-steps.ts";
-import { optionalFeatures, type OptionalFeature } from "#model/cluster/unsupported.ts";
+import { optionalFeatures, type OptionalFeature } from "#model/cluster/variants/unsupported.ts";
 import type { Trace, TraceStep } from "#traces/format/documents.ts";
 
 /**

@@ -1,11 +1,11 @@
 /** Ensures that searches remain sound when the variant is a user-supplied module. */
 
-import type { ModelSetup } from "#model/cluster/setup.ts";
-import { mayCopyTerms } from "#model/cluster/variant-modules.ts";
-import type { MethodOutcome } from "#checker/core/findings/method.ts";
-import { withoutTermNormalization } from "./reductions.ts";
 import { listReasons, weaken, type Finding } from "#checker/core/findings/finding.ts";
+import type { MethodOutcome } from "#checker/core/findings/method.ts";
 import { TermNormalizationError } from "#checker/core/variant-steps/step-call.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import { mayCopyTerms } from "#model/cluster/variants/variant-modules.ts";
+import { withoutTermNormalization } from "./reductions.ts";
 
 /**
  * Runs `search`. If a variant module violates an assumption of term normalization (the reduction

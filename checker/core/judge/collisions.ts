@@ -2,7 +2,7 @@
  * Judges whether a cycle depends on timeouts that collide again and again.
  *
  * If messages take time, a member can time out during another's election, and so split the vote. That is
- * a *collision* (see model/cluster/collisions.ts). A search that picks the timeouts can repeat it forever,
+ * a *collision* (see model/cluster/timers/collisions.ts). A search that picks the timeouts can repeat it forever,
  * but random timeouts might not. If nothing in the cycle is left to chance, it is a livelock as it stands.
  * Otherwise one cycle cannot tell, because another draw may end the livelock or merely lead to another cycle.
  */
@@ -11,7 +11,7 @@ import { isEqual, omit } from "es-toolkit";
 
 import type { ClusterAction } from "#model/cluster/actions.ts";
 import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
-import { nodeStateKey } from "#model/cluster/state-keys.ts";
+import { nodeStateKey } from "#model/cluster/keys/state-keys.ts";
 import type { ClusterStep } from "#model/cluster/path.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
 import { isMessageType } from "#model/raft/message.ts";

@@ -10,17 +10,17 @@
  * the claim under an obligation that only a search with reductions can show (see `Obligation`).
  */
 
-import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
-import type { ClusterStep } from "#model/cluster/path.ts";
-import { withoutFaults } from "#model/cluster/stop-faults.ts";
-import type { ClusterState } from "#model/cluster/system.ts";
-import type { TraceClaim } from "#traces/format/documents.ts";
 import { followWrite } from "#checker/core/properties/client-write.ts";
 import { hasLeaderWithQuorum } from "#checker/core/properties/leaders.ts";
+import { isExemptFromRecovery } from "#checker/core/properties/must-recover.ts";
 import { timeDeadlockText } from "#checker/core/properties/progress-properties.ts";
 import { isGoalProperty, submitsWrite } from "#checker/core/properties/properties.ts";
-import { isExemptFromRecovery } from "#checker/core/properties/must-recover.ts";
 import { isGoalRequired, type RecoveryGoal } from "#checker/core/properties/recovery.ts";
+import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
+import { withoutFaults } from "#model/cluster/faults/stop-faults.ts";
+import type { ClusterStep } from "#model/cluster/path.ts";
+import type { ClusterState } from "#model/cluster/system.ts";
+import type { TraceClaim } from "#traces/format/documents.ts";
 import { createConcreteCluster } from "./concrete-cluster.ts";
 import { exploreDeadEnd } from "./dead-end.ts";
 import { confirmPendingWrite, findPendingWrite } from "./pending-write.ts";

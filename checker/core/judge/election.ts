@@ -1,13 +1,13 @@
 /**
- * Decides whether an election is under way, as model/cluster/collisions.ts defines it. This deliberately
+ * Decides whether an election is under way, as model/cluster/timers/collisions.ts defines it. This deliberately
  * repeats the searches' test, because a mistake in a shared one would turn split votes into a livelock.
  */
 
 import { isEqual } from "es-toolkit";
 
+import { awaitsDisk } from "#model/cluster/faults/power-loss.ts";
+import type { StepCache } from "#model/cluster/keys/step-cache.ts";
 import { isLinkUp, type Member } from "#model/cluster/member.ts";
-import { awaitsDisk } from "#model/cluster/power-loss.ts";
-import type { StepCache } from "#model/cluster/step-cache.ts";
 import { isMessageType, type Message } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
 

@@ -12,17 +12,6 @@
  *    that, the ruling says so, and a search must (collisions.ts).
  */
 
-import { assumesFairTimeouts } from "#model/cluster/collisions.ts";
-import {
-  edgeLabelFlags,
-  faultOrRepairLabels,
-  leaderChangeLabels,
-} from "#model/cluster/edge-labels.ts";
-import type { Member } from "#model/cluster/member.ts";
-import type { Path } from "#model/cluster/path.ts";
-import { memoizeByObject } from "#model/memoize.ts";
-import type { QuorumRule } from "#model/raft/rules.ts";
-import type { TraceClaim } from "#traces/format/documents.ts";
 import { repeatCycle } from "#checker/core/properties/growing-cycle.ts";
 import {
   hasLeaderWithQuorum,
@@ -31,6 +20,17 @@ import {
 import type { ProgressProperty } from "#checker/core/properties/progress-properties.ts";
 import { dependsOnFairTimeouts, submitsWrite } from "#checker/core/properties/properties.ts";
 import type { UserLivenessProperty } from "#checker/core/properties/user-property.ts";
+import {
+  edgeLabelFlags,
+  faultOrRepairLabels,
+  leaderChangeLabels,
+} from "#model/cluster/edge-labels.ts";
+import type { Member } from "#model/cluster/member.ts";
+import type { Path } from "#model/cluster/path.ts";
+import { assumesFairTimeouts } from "#model/cluster/timers/collisions.ts";
+import { memoizeByObject } from "#model/memoize.ts";
+import type { QuorumRule } from "#model/raft/rules.ts";
+import type { TraceClaim } from "#traces/format/documents.ts";
 import { findRandomCollisions } from "./collisions.ts";
 import { repeatForever, type Iteration, type Repetition } from "./cycle.ts";
 import { judgeUnreachableLeader } from "./dead-end-claims.ts";

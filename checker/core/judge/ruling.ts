@@ -1,15 +1,15 @@
 /** Defines what the judge is given, and what it answers. */
 
-import type { ClusterStep, Path } from "#model/cluster/path.ts";
-import type { ModelSetup } from "#model/cluster/setup.ts";
-import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
-import { findDeclaredQuorum } from "#model/cluster/variant-modules.ts";
-import type { Trace, TraceClaim } from "#traces/format/documents.ts";
 import type { ProgressProperty } from "#checker/core/properties/progress-properties.ts";
 import {
   userLivenessViolationText,
   type UserLivenessProperty,
 } from "#checker/core/properties/user-property.ts";
+import type { ClusterStep, Path } from "#model/cluster/path.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
+import { findDeclaredQuorum } from "#model/cluster/variants/variant-modules.ts";
+import type { Trace, TraceClaim } from "#traces/format/documents.ts";
 
 /** A path from the initial state of a model. */
 export interface Execution {

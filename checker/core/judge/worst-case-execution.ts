@@ -5,12 +5,12 @@
  * single one can show.
  */
 
-import { assumesFairTimeouts } from "#model/cluster/collisions.ts";
-import { edgeLabelFlags, faultOrRepairLabels } from "#model/cluster/edge-labels.ts";
-import type { ClusterStep } from "#model/cluster/path.ts";
-import { formatCountWithNoun } from "#traces/util/format.ts";
 import type { WorstCaseProperty } from "#checker/core/properties/progress-properties.ts";
 import { countsCollisions, describeExcess } from "#checker/core/properties/properties.ts";
+import { edgeLabelFlags, faultOrRepairLabels } from "#model/cluster/edge-labels.ts";
+import type { ClusterStep } from "#model/cluster/path.ts";
+import { assumesFairTimeouts } from "#model/cluster/timers/collisions.ts";
+import { formatCountWithNoun } from "#traces/util/format.ts";
 import { isCollision } from "./collisions.ts";
 import { hasLabel, refute, type Execution, type Ruling } from "./ruling.ts";
 

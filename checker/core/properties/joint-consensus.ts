@@ -14,14 +14,14 @@ import type { ClusterAction } from "#model/cluster/actions.ts";
 import type { ClusterEnvironment, SharedEffect } from "#model/cluster/environment.ts";
 import { extendEffect } from "#model/cluster/member-transition.ts";
 import type { Member } from "#model/cluster/member.ts";
-import type { Scenario } from "#model/cluster/scenarios.ts";
+import type { Scenario } from "#model/cluster/scenarios/scenarios.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import {
   type ClusterState,
   type ClusterTransitionSystem,
   mapTransitions,
 } from "#model/cluster/system.ts";
-import { findDeclaredQuorum } from "#model/cluster/variant-modules.ts";
+import { findDeclaredQuorum } from "#model/cluster/variants/variant-modules.ts";
 import type { ConfChange } from "#model/raft/node.ts";
 import type { QuorumRule } from "#model/raft/rules.ts";
 import { listLeadersWithQuorum } from "./leaders.ts";

@@ -6,7 +6,7 @@
 
 import { mapValues, union } from "es-toolkit";
 
-import { budgetDefinitions } from "#model/cluster/budgets.ts";
+import { budgetDefinitions } from "#model/cluster/scenarios/budgets.ts";
 import type { Message } from "#model/raft/message.ts";
 import type {
   CompactionPoint,

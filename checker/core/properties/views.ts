@@ -18,10 +18,10 @@ import type {
   ObservableEnvironmentState,
   RemainingBudget,
 } from "#model/cluster/environment.ts";
-import type { Member, ObservableMemberState } from "#model/cluster/member.ts";
 import { crashMember } from "#model/cluster/member-transition.ts";
+import type { Member, ObservableMemberState } from "#model/cluster/member.ts";
 import type { ClusterState, ClusterTransitionSystem } from "#model/cluster/system.ts";
-import { getVariantModuleTransitions } from "#model/cluster/variant-modules.ts";
+import { getVariantModuleTransitions } from "#model/cluster/variants/variant-modules.ts";
 import { memoizeByObject } from "#model/memoize.ts";
 import type { Message } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
@@ -121,7 +121,7 @@ const toEnvironmentView = ({ remainingBudget }: ClusterEnvironment): Environment
 export const toStrictMemberView = (member: Member, cluster: ViewedCluster): MemberView =>
   toStrictView(toMemberView(member, cluster), "members");
 
-/** Hides the placeholders of model/cluster/free-timers.ts, which would decide a property by accident. */
+/** Hides the placeholders of model/cluster/timers/free-timers.ts, which would decide a property by accident. */
 function hideTimers(view: MemberView): MemberView {
   const hidden = {
     electionElapsed: untrackedTimer,

@@ -2,7 +2,7 @@
 
 import { omit, pick, union } from "es-toolkit";
 
-import type { RaftVariant } from "#model/cluster/variants.ts";
+import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import type { VersionRules } from "#model/raft/rules.ts";
 
 type RuleName = keyof VersionRules;

@@ -6,7 +6,7 @@
 
 import { isPlainObject, omit, pick, union } from "es-toolkit";
 
-import { findModule } from "#model/cluster/variant-modules.ts";
+import { findModule } from "#model/cluster/variants/variant-modules.ts";
 import { toStoredState } from "#model/raft/disk.ts";
 import type { RaftStepResult } from "#model/raft/inputs.ts";
 import type { NodeState } from "#model/raft/node.ts";

@@ -7,10 +7,10 @@
  * their values in words, for people.
  */
 
-import { versionField } from "#model/cluster/upgrades.ts";
-import { isRollout } from "#model/cluster/variant-modules.ts";
 import type { ClusterStep } from "#model/cluster/path.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
+import { versionField } from "#model/cluster/variants/upgrades.ts";
+import { isRollout } from "#model/cluster/variants/variant-modules.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
 import { listDifferences } from "./compare-steps.ts";

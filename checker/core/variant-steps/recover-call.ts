@@ -9,9 +9,9 @@
 import { isEqual, omit, sortBy } from "es-toolkit";
 
 import type { ClusterAction } from "#model/cluster/actions.ts";
+import { listRestartStates } from "#model/cluster/faults/power-loss.ts";
 import type { ClusterStep } from "#model/cluster/path.ts";
-import { listRestartStates } from "#model/cluster/power-loss.ts";
-import { findModule } from "#model/cluster/variant-modules.ts";
+import { findModule } from "#model/cluster/variants/variant-modules.ts";
 import type { InputWithoutTimeoutDraws } from "#model/raft/inputs.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";

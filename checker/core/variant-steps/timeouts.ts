@@ -9,8 +9,9 @@
  * executions and their probabilities are exact.
  */
 
-import { maxDraws } from "#model/cluster/step-cache.ts";
-import type { TimeoutDrawOutcome } from "#model/cluster/variant-modules.ts";
+import { maxDraws } from "#model/cluster/keys/step-cache.ts";
+import { listDrawnNodes, mergeDrawnNodes } from "#model/cluster/timers/open-timeouts.ts";
+import type { TimeoutDrawOutcome } from "#model/cluster/variants/variant-modules.ts";
 import { withTimeoutDraws, type InputWithoutTimeoutDraws } from "#model/raft/inputs.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
@@ -21,7 +22,6 @@ import {
   type ConcreteTimeoutStepFunction,
   type StepFunctionCall,
 } from "./step-call.ts";
-import { listDrawnNodes, mergeDrawnNodes } from "#model/cluster/open-timeouts.ts";
 
 interface StepCallWithProbability extends StepFunctionCall {
   readonly probability: number;

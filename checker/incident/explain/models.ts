@@ -4,8 +4,8 @@
  */
 
 import type { EpisodeModel } from "#checker/incident/reproduction/reproduce.ts";
-import { newestRelease } from "#model/cluster/releases.ts";
-import { etcdVariants, type RaftVariant } from "#model/cluster/variants.ts";
+import { newestRelease } from "#model/cluster/variants/releases.ts";
+import { etcdVariants, type RaftVariant } from "#model/cluster/variants/variants.ts";
 import type { MemberRuleOverrides } from "#model/raft/rules.ts";
 import type { MemberHistory } from "#traces/logs/history/history.ts";
 import { listReleases } from "#traces/logs/history/settings.ts";

@@ -4,8 +4,8 @@
  * election timer has already run, which no line shows. The timers are set to fit the first lines.
  */
 
-import { createInitialState } from "#model/cluster/initial-state.ts";
-import type { InitialMemberSpec, Scenario } from "#model/cluster/scenarios.ts";
+import { createInitialState } from "#model/cluster/scenarios/initial-state.ts";
+import type { InitialMemberSpec, Scenario } from "#model/cluster/scenarios/scenarios.ts";
 import { listEpisodeLines, toNodeId, type LogEpisode, type MemberIndex } from "./episodes.ts";
 import { GuidedExecution, isRunning, type GuidedExecutionContext } from "./guided-execution.ts";
 import { rewindBeforeLatestClientWrites } from "./initial-logs.ts";

@@ -10,7 +10,7 @@
 
 import { compact, partition, sortBy } from "es-toolkit";
 
-import type { InitialMemberSpec } from "#model/cluster/scenarios.ts";
+import type { InitialMemberSpec } from "#model/cluster/scenarios/scenarios.ts";
 import { quorumSize } from "#model/raft/quorum.ts";
 import {
   findMemberRestartedInEpisode,

@@ -12,7 +12,7 @@
 
 import { isUndefined, maxBy, omitBy } from "es-toolkit";
 
-import type { InitialMemberSpec } from "#model/cluster/scenarios.ts";
+import type { InitialMemberSpec } from "#model/cluster/scenarios/scenarios.ts";
 import { noNode } from "#model/raft/ids.ts";
 import { isLeaderMessageType } from "#traces/format/election-events.ts";
 import { noMemberId } from "#traces/logs/history/identifiers.ts";

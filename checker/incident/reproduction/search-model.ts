@@ -3,13 +3,13 @@
  * search limits them by their cost instead. The saved trace gets the bounds that it turns out to need.
  */
 
-import { zeroFaultBudgets } from "#model/cluster/budgets.ts";
 import {
   defaultSearchConfig,
   overrideSearchConfig,
   type SearchConfig,
 } from "#model/cluster/config.ts";
-import type { Scenario } from "#model/cluster/scenarios.ts";
+import { zeroFaultBudgets } from "#model/cluster/scenarios/budgets.ts";
+import type { Scenario } from "#model/cluster/scenarios/scenarios.ts";
 import { toNodeId } from "./episodes.ts";
 
 /** A budget that is never exhausted. */

@@ -15,7 +15,7 @@
 
 import { findVariant } from "#checker/incident/explain/models.ts";
 import type { IncidentReport } from "#checker/incident/schema.ts";
-import { findImpliedBugFix } from "#model/cluster/releases.ts";
+import { findImpliedBugFix } from "#model/cluster/variants/releases.ts";
 import { formatList } from "#traces/util/format.ts";
 
 export type Change =

@@ -8,11 +8,15 @@
 
 import { findKey, mapValues, takeWhile } from "es-toolkit";
 
-import { getMaxMessageDelayTicks, type NetworkModel } from "#model/cluster/config.ts";
-import type { Trace } from "#traces/format/documents.ts";
-import { isRepeatable } from "#checker/methods/repetition.ts";
 import { eventuallyCommitted } from "#checker/core/properties/progress-properties.ts";
-import { budgetDefinitions, type BudgetName, type BudgetNameWith } from "#model/cluster/budgets.ts";
+import { isRepeatable } from "#checker/methods/repetition.ts";
+import { getMaxMessageDelayTicks, type NetworkModel } from "#model/cluster/config.ts";
+import {
+  budgetDefinitions,
+  type BudgetName,
+  type BudgetNameWith,
+} from "#model/cluster/scenarios/budgets.ts";
+import type { Trace } from "#traces/format/documents.ts";
 
 /** Turns each setting of a network into a number. A larger number allows more executions. */
 const measure = (network: NetworkModel) => ({

@@ -2,14 +2,14 @@
 
 import { compact } from "es-toolkit";
 
+import { describeRenaming, findProperty } from "#checker/core/properties/properties.ts";
+import { findBuiltInVariant } from "#checker/options/variant-files.ts";
 import { joinRules } from "#checker/variants/join-variants.ts";
-import { findReservedScenario } from "#model/cluster/scenarios.ts";
+import { hasUserModule, mutantVariants } from "#checker/variants/mutants.ts";
+import { findReservedScenario } from "#model/cluster/scenarios/scenarios.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { findClosestVariant } from "#traces/render/configuration.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
-import { describeRenaming, findProperty } from "#checker/core/properties/properties.ts";
-import { hasUserModule, mutantVariants } from "#checker/variants/mutants.ts";
-import { findBuiltInVariant } from "#checker/options/variant-files.ts";
 
 /** What neither an option nor a search changes in a built-in scenario. A replay prints the rest. */
 const definingFields = ["start", "cluster", "memberOverrides", "voters", "learners"] as const;

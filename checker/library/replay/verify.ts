@@ -1,22 +1,22 @@
 /** Replays a saved trace, and verifies that it shows the violation or worst case that it reports. */
 
-import type { Path } from "#model/cluster/path.ts";
-import type { RaftVariant } from "#model/cluster/variants.ts";
-import type { Trace } from "#traces/format/documents.ts";
-import { describeDifference, createMismatch, type ReplayMismatch } from "#traces/format/replay.ts";
-import { UsageError } from "#traces/util/usage-error.ts";
-import type { Violation } from "#checker/core/judge/invariants.ts";
 import { judgeTrace } from "#checker/core/confirm.ts";
-import { variantSuffixes, withSuffix } from "#checker/options/suffixes.ts";
+import { readVariant } from "#checker/core/exhaustive/traces/concrete-steps.ts";
+import type { Violation } from "#checker/core/judge/invariants.ts";
+import { searchObligation } from "#checker/core/obligations.ts";
 import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
 import { findProperty } from "#checker/core/properties/properties.ts";
 import type { UserLivenessProperty } from "#checker/core/properties/user-property.ts";
+import { variantSuffixes, withSuffix } from "#checker/options/suffixes.ts";
 import { findClaimedInvariant } from "#checker/variants/design.ts";
 import { ensureVariantModuleLoaded } from "#checker/variants/load.ts";
+import type { Path } from "#model/cluster/path.ts";
+import type { RaftVariant } from "#model/cluster/variants/variants.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import { describeDifference, createMismatch, type ReplayMismatch } from "#traces/format/replay.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
 import { findUnfoundedSetting } from "./settings-audit.ts";
-import { searchObligation } from "#checker/core/obligations.ts";
 import { findMisusedName, nameVariant } from "./trace-names.ts";
-import { readVariant } from "#checker/core/exhaustive/traces/concrete-steps.ts";
 
 /** What a replay has verified. `reason` and `variant` are derived anew, whatever the file says. */
 export interface VerifiedTrace extends Pick<Trace, "reason" | "variant"> {

@@ -7,10 +7,10 @@
  */
 
 import { getVariantSteps } from "#checker/core/variant-steps/loaded-module.ts";
-import { createInitialState } from "#model/cluster/initial-state.ts";
-import { listDrawnNodes } from "#model/cluster/open-timeouts.ts";
-import { listOwnInputs } from "#model/cluster/own-inputs.ts";
+import { listOwnInputs } from "#model/cluster/requests/own-inputs.ts";
+import { createInitialState } from "#model/cluster/scenarios/initial-state.ts";
 import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
+import { listDrawnNodes } from "#model/cluster/timers/open-timeouts.ts";
 import type { NodeId } from "#model/raft/ids.ts";
 import { entriesAfter, lastIndex } from "#model/raft/log.ts";
 import { isChangeValid, membershipOf } from "#model/raft/membership.ts";

@@ -7,10 +7,10 @@
  * leader, and roles 1 and 2 are two of its followers.
  */
 
-import { modelsMembership } from "#model/cluster/borrowed-rules.ts";
-import { listOwnInputs } from "#model/cluster/own-inputs.ts";
+import { listOwnInputs } from "#model/cluster/requests/own-inputs.ts";
 import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
-import { supports } from "#model/cluster/unsupported.ts";
+import { modelsMembership } from "#model/cluster/variants/borrowed-rules.ts";
+import { supports } from "#model/cluster/variants/unsupported.ts";
 import type { OwnInput } from "#model/raft/inputs.ts";
 
 /** In these texts, X and Y stand for the event's roles. */

@@ -96,7 +96,7 @@ function serve(cluster: TimedCluster, start: number, createClient: ClientFactory
   };
 }
 
-/** It names its requests as etcd's server does (model/cluster/reads.ts), so that the model can repeat them. */
+/** It names its requests as etcd's server does (model/cluster/requests/reads.ts), so that the model can repeat them. */
 const createReader: ClientFactory = (cluster, onServed) => {
   const counts = cluster.nodes.map(() => 0);
   const askedTerms = new Set<number>();

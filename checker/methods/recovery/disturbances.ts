@@ -7,7 +7,7 @@ import { mustRecover } from "#checker/core/properties/must-recover.ts";
 import { rarely, sometimes, usually } from "#checker/methods/random.ts";
 import { isVote } from "#checker/methods/sampling/nemesis/network.ts";
 import { drawRestart } from "#checker/methods/sampling/schedule.ts";
-import { listOwnInputs } from "#model/cluster/own-inputs.ts";
+import { listOwnInputs } from "#model/cluster/requests/own-inputs.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import { listMembers, type RandomRun } from "./random-run.ts";
 

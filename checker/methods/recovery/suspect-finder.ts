@@ -19,7 +19,7 @@ import {
 } from "#checker/methods/sampling/nemesis/moves.ts";
 import type { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
 import type { ScheduleState } from "#checker/methods/sampling/schedule.ts";
-import { findModule } from "#model/cluster/variant-modules.ts";
+import { findModule } from "#model/cluster/variants/variant-modules.ts";
 import { attemptRecovery } from "./attempt.ts";
 import {
   collideTimeouts,

@@ -6,8 +6,9 @@
  * latest MsgVote on that link", and the rest of the schedule still does what it did.
  */
 
-import { listArbitraryChanges } from "#model/cluster/membership-changes.ts";
-import { mayReceiveTransfer, mayReceiveWrite } from "#model/cluster/requests.ts";
+import { listArbitraryChanges } from "#model/cluster/requests/membership-changes.ts";
+import { mayReceiveTransfer, mayReceiveWrite } from "#model/cluster/requests/requests.ts";
+import { mayUpgrade } from "#model/cluster/variants/variant-modules.ts";
 import type { InputWithoutTimeoutDraws } from "#model/raft/inputs.ts";
 import type { Message } from "#model/raft/message.ts";
 import { countImmediateRestartTicks } from "#model/raft/restart.ts";
@@ -17,7 +18,6 @@ import { isJsonEqual } from "#traces/util/json-diff.ts";
 import { forwardsRead } from "./known-bugs.ts";
 import { createReadRequest } from "./reads.ts";
 import type { ActionWithStep, ScheduleState, TakenAction } from "./schedule.ts";
-import { mayUpgrade } from "#model/cluster/variant-modules.ts";
 
 /** Returns the input of an action's Raft steps, or null if the exact model does not enable it. */
 export function createInput(

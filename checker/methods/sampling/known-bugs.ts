@@ -6,7 +6,7 @@
  * So the runner treats these steps as not enabled, unless its start has `meetsKnownBugs`.
  */
 
-import { findVersionRules } from "#model/cluster/variant-modules.ts";
+import { findVersionRules } from "#model/cluster/variants/variant-modules.ts";
 import { noTerm } from "#model/raft/ids.ts";
 import type { InputWithoutTimeoutDraws, RaftStepResult } from "#model/raft/inputs.ts";
 import { listUnappliedConfChanges, votersOf } from "#model/raft/membership.ts";

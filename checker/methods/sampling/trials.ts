@@ -12,7 +12,7 @@
 import { maxBy } from "es-toolkit";
 
 import { rarely, sometimes, usually } from "#checker/methods/random.ts";
-import { listOpenRequests } from "#model/cluster/reads.ts";
+import { listOpenRequests } from "#model/cluster/requests/reads.ts";
 import { noNode, type NodeId } from "#model/raft/ids.ts";
 import { isElectionType, isMessageType, type Message } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";

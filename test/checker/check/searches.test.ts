@@ -12,7 +12,7 @@ import { findSkipReason } from "#checker/check/skip-reasons.ts";
 import { withoutStateSpaceReductions } from "#checker/core/exhaustive/reductions.ts";
 import { toVariant } from "#checker/library/arguments.ts";
 import { loadProperties } from "#checker/options/property-files.ts";
-import type { RaftVariant } from "#model/cluster/variants.ts";
+import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import { defineChange, defineModule } from "#test/checker/check/support.ts";
 import { specify } from "#test/support/specify.ts";
 

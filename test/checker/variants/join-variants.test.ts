@@ -5,22 +5,22 @@ import { expect, test } from "vitest";
 
 import { listRolloutNotes } from "#checker/check/report/rollout-lines.ts";
 import { toVariant, type ModelConfig } from "#checker/library/arguments.ts";
+import { termByTermFeatures } from "#checker/methods/proofs/any-network/term-by-term-proof.ts";
+import { untimedFeatures } from "#checker/methods/proofs/untimed/model.ts";
 import { campaignsBeforeApplying } from "#checker/methods/sampling/known-bugs.ts";
 import { buildRollout } from "#checker/options/build-rollout.ts";
 import { buildModel } from "#checker/options/setup.ts";
 import { loadVariantSteps } from "#checker/variants/load.ts";
 import type { VariantModule } from "#checker/variants/types.ts";
 import { listUncoveredFeatures } from "#model/cluster/features.ts";
-import { listDrawnNodes } from "#model/cluster/open-timeouts.ts";
 import { startPath } from "#model/cluster/path.ts";
-import { mayReceiveTransfer } from "#model/cluster/requests.ts";
-import { versionField, versionOf, type Version } from "#model/cluster/upgrades.ts";
+import { mayReceiveTransfer } from "#model/cluster/requests/requests.ts";
 import { resolveSetupRules } from "#model/cluster/setup.ts";
+import { listDrawnNodes } from "#model/cluster/timers/open-timeouts.ts";
+import { versionField, versionOf, type Version } from "#model/cluster/variants/upgrades.ts";
 import { asNodeId } from "#model/raft/ids.ts";
 import { stepWithoutOutput, type InputWithoutTimeoutDraws } from "#model/raft/inputs.ts";
 import { createCluster } from "#model/reductions/compose.ts";
-import { termByTermFeatures } from "#checker/methods/proofs/any-network/term-by-term-proof.ts";
-import { untimedFeatures } from "#checker/methods/proofs/untimed/model.ts";
 import { buildMessage, buildNode } from "#test/support/builders.ts";
 import { planFor } from "#test/support/plan.ts";
 

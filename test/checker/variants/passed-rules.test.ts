@@ -12,7 +12,7 @@ import { passingByRule, ruleDefinitions } from "#checker/variants/known-rules.ts
 import type { VariantModule } from "#checker/variants/types.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import { listEnabledSteps } from "#model/cluster/path.ts";
-import { etcd3_6RaftRules } from "#model/cluster/variants.ts";
+import { etcd3_6RaftRules } from "#model/cluster/variants/variants.ts";
 import { listRuleValues } from "#model/raft/rules.ts";
 import { testSeed } from "#test/support/seeded.ts";
 import { extendedTest } from "#test/support/suite.ts";

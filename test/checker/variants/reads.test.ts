@@ -10,7 +10,7 @@ import { resolveModelOptions } from "#checker/options/setup.ts";
 import { loadVariantSteps } from "#checker/variants/load.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import type { Member } from "#model/cluster/member.ts";
-import { advanceReadLoop } from "#model/cluster/reads.ts";
+import { advanceReadLoop } from "#model/cluster/requests/reads.ts";
 import { asLogIndex, asNodeId } from "#model/raft/ids.ts";
 import { createScenario } from "#test/support/builders.ts";
 import { findCase } from "#test/support/corpus.ts";

@@ -13,7 +13,7 @@ import { comparedNodeFields } from "#checker/core/variant-steps/compare-steps.ts
 import { selectLiveValues } from "#model/cluster/member-transition.ts";
 import { createMember, toObservableMemberState } from "#model/cluster/member.ts";
 import type { ClusterStep } from "#model/cluster/path.ts";
-import { listScenarioMembers, resolveMemberRules } from "#model/cluster/scenarios.ts";
+import { listScenarioMembers, resolveMemberRules } from "#model/cluster/scenarios/scenarios.ts";
 import { resolveSetupRules } from "#model/cluster/setup.ts";
 import type { ClusterState } from "#model/cluster/system.ts";
 import type { NodeState } from "#model/raft/node.ts";

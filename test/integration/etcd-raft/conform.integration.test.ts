@@ -8,9 +8,9 @@ import { range } from "es-toolkit";
 import { expect, test, type TestContext } from "vitest";
 
 import { readTraceFile } from "#checker/cli/commands/trace-input.ts";
-import { parseVariantDocument } from "#checker/options/variant-files.ts";
 import { resolveVariant } from "#checker/options/setup.ts";
-import { newestRelease } from "#model/cluster/releases.ts";
+import { parseVariantDocument } from "#checker/options/variant-files.ts";
+import { newestRelease } from "#model/cluster/variants/releases.ts";
 import { bugsDirectory } from "#test/checker/examples/known-bugs.ts";
 import { findCase } from "#test/support/corpus.ts";
 import { repositoryRoot } from "#test/support/repository.ts";

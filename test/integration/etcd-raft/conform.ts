@@ -3,8 +3,8 @@
 import { loadClaimedProperty } from "#checker/cli/commands/trace-input.ts";
 import { readSetup } from "#checker/core/exhaustive/traces/concrete-steps.ts";
 import { verifyTrace, type VerifiedTrace } from "#checker/library/replay/verify.ts";
-import { listScenarioMembers } from "#model/cluster/scenarios.ts";
-import type { RaftVariant } from "#model/cluster/variants.ts";
+import { listScenarioMembers } from "#model/cluster/scenarios/scenarios.ts";
+import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { formatCountWithNoun } from "#traces/util/format.ts";
 import { findJsonDifference, stripLeadingDot } from "#traces/util/json-diff.ts";

@@ -9,7 +9,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 
 import { resolveVariant } from "#checker/options/setup.ts";
-import { newestRelease } from "#model/cluster/releases.ts";
+import { newestRelease } from "#model/cluster/variants/releases.ts";
 import { runInteractionTest } from "#test/conformance/interaction.ts";
 import { fetchLibrary, newestLibrary } from "./libraries.ts";
 

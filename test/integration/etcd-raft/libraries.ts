@@ -5,7 +5,7 @@ import { tmpdir } from "node:os";
 import { dirname, join, resolve } from "node:path";
 
 import { resolveVariant } from "#checker/options/setup.ts";
-import { newestRelease } from "#model/cluster/releases.ts";
+import { newestRelease } from "#model/cluster/variants/releases.ts";
 import { listRuleValues } from "#model/raft/rules.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
 import { cacheDirectory, run, runGo } from "./build.ts";

@@ -9,7 +9,7 @@
 import { groupBy } from "es-toolkit";
 
 import { isKindWithoutStep } from "#checker/methods/sampling/schedule.ts";
-import { messageKey } from "#model/cluster/state-keys.ts";
+import { messageKey } from "#model/cluster/keys/state-keys.ts";
 import { computeMaxElectionTimeout } from "#model/raft/election.ts";
 import type { NodeId } from "#model/raft/ids.ts";
 import { isVoteRequestType, type Message } from "#model/raft/message.ts";

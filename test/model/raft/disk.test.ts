@@ -2,8 +2,8 @@
 
 import { expect, test, vi } from "vitest";
 
-import { awaitsDisk, listRestartStates, stallDisk } from "#model/cluster/power-loss.ts";
-import * as modules from "#model/cluster/variant-modules.ts";
+import { awaitsDisk, listRestartStates, stallDisk } from "#model/cluster/faults/power-loss.ts";
+import * as modules from "#model/cluster/variants/variant-modules.ts";
 import { applyStall, mayLoseWrites, type Storage } from "#model/raft/disk.ts";
 import { stepWithoutOutput } from "#model/raft/inputs.ts";
 import type { NodeState } from "#model/raft/node.ts";

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 
-import { etcd3_1_4RaftRules, etcd3_6RaftRules } from "#model/cluster/variants.ts";
+import { etcd3_1_4RaftRules, etcd3_6RaftRules } from "#model/cluster/variants/variants.ts";
 import { computeMaxElectionTimeout, createTimeoutWithLowerBound } from "#model/raft/election.ts";
 import type { NodeInput } from "#model/raft/inputs.ts";
 import { messageTypes, type MessageType } from "#model/raft/message.ts";
@@ -13,7 +13,6 @@ import {
   type RaftRules,
 } from "#model/raft/rules.ts";
 import { stepNode, stepNodeUnfrozen } from "#model/raft/step.ts";
-import { stepNodeWithoutApplying } from "#test/support/deferring-step.ts";
 import { assertFieldsEqual, assertAcceptsAndRejects } from "#test/support/assertions.ts";
 import {
   buildLeader,
@@ -25,6 +24,7 @@ import {
   buildNodeMembershipFields,
   type FixtureOverrides,
 } from "#test/support/builders.ts";
+import { stepNodeWithoutApplying } from "#test/support/deferring-step.ts";
 import { applyInputToNode, deliverToNode, tickOnce } from "./inputs.ts";
 
 const expiring = { electionElapsed: 4 };

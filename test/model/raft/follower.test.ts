@@ -2,10 +2,14 @@
 
 import { expect, test } from "vitest";
 
-import { etcd3_1_4RaftRules, etcd3_4RaftRules, etcd3_5RaftRules } from "#model/cluster/variants.ts";
+import {
+  etcd3_1_4RaftRules,
+  etcd3_4RaftRules,
+  etcd3_5RaftRules,
+} from "#model/cluster/variants/variants.ts";
+import { asLogIndex, asTerm } from "#model/raft/ids.ts";
 import { findConflictByTerm } from "#model/raft/log.ts";
 import { compactLog, membershipOf, listUnappliedConfChanges } from "#model/raft/membership.ts";
-import { asLogIndex, asTerm } from "#model/raft/ids.ts";
 import { assertFieldsEqual } from "#test/support/assertions.ts";
 import {
   buildLog,

@@ -2,10 +2,10 @@
 
 import { expect, test } from "vitest";
 
-import { etcd3_1_4RaftRules, etcd3_6RaftRules } from "#model/cluster/variants.ts";
+import { etcd3_1_4RaftRules, etcd3_6RaftRules } from "#model/cluster/variants/variants.ts";
+import { asLogIndex, asNodeId } from "#model/raft/ids.ts";
 import { canProposeConfChange } from "#model/raft/leader.ts";
 import type { Message } from "#model/raft/message.ts";
-import { asLogIndex, asNodeId } from "#model/raft/ids.ts";
 import type { NodeState, PeerProgress } from "#model/raft/node.ts";
 import {
   becomeProbe,

@@ -6,11 +6,10 @@
 
 import { expect, test } from "vitest";
 
-import { computeSuccessors } from "#model/system/successors.ts";
 import type { ClusterAction } from "#model/cluster/actions.ts";
-import { zeroFaultBudgets } from "#model/cluster/budgets.ts";
 import { clusterStateKey } from "#model/cluster/cluster.ts";
 import type { Member } from "#model/cluster/member.ts";
+import { zeroFaultBudgets } from "#model/cluster/scenarios/budgets.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
 import { noNode, noTerm, asTerm } from "#model/raft/ids.ts";
 import type { RaftStepResult } from "#model/raft/inputs.ts";
@@ -18,6 +17,7 @@ import { createMessage, type Message, type MessageType } from "#model/raft/messa
 import type { NodeState } from "#model/raft/node.ts";
 import { createCluster } from "#model/reductions/compose.ts";
 import { isAmpleDelivery, type AmpleConditions } from "#model/reductions/partial-order.ts";
+import { computeSuccessors } from "#model/system/successors.ts";
 import { buildModelSetup } from "#test/support/model.ts";
 import { assertForRandomSetups } from "#test/support/random-config.ts";
 import { selectBySuite } from "#test/support/suite.ts";

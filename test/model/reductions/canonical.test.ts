@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 
 import type { SearchConfigOverrides } from "#model/cluster/config.ts";
 import { createInitialEnvironment } from "#model/cluster/environment.ts";
-import { zeroFaultBudgets } from "#model/cluster/budgets.ts";
+import { zeroFaultBudgets } from "#model/cluster/scenarios/budgets.ts";
 import { createCanonicalizer, type CanonicalizerOptions } from "#model/reductions/canonical.ts";
 import { assertFieldsEqual } from "#test/support/assertions.ts";
 import {

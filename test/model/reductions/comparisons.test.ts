@@ -5,11 +5,11 @@
 
 import { describe, expect, test, type TestContext } from "vitest";
 
-import { resolveModelOptions } from "#checker/options/setup.ts";
 import { findInvariant, safetyProperties } from "#checker/core/properties/properties.ts";
+import { resolveModelOptions } from "#checker/options/setup.ts";
 import { mutantVariants } from "#checker/variants/mutants.ts";
-import { zeroFaultBudgets } from "#model/cluster/budgets.ts";
 import type { SearchConfigOverrides } from "#model/cluster/config.ts";
+import { zeroFaultBudgets } from "#model/cluster/scenarios/budgets.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import {
   reductionRegistry,

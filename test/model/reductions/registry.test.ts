@@ -6,9 +6,9 @@
 import { expect, test } from "vitest";
 
 import type { SearchConfigOverrides } from "#model/cluster/config.ts";
-import type { InitialMemberSpec } from "#model/cluster/scenarios.ts";
-import { etcdVariants } from "#model/cluster/variants.ts";
-import { budgetDefinitions } from "#model/cluster/budgets.ts";
+import { budgetDefinitions } from "#model/cluster/scenarios/budgets.ts";
+import type { InitialMemberSpec } from "#model/cluster/scenarios/scenarios.ts";
+import { etcdVariants } from "#model/cluster/variants/variants.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import {
   isReductionApplicable,

@@ -12,19 +12,19 @@ import { join } from "node:path";
 
 import { groupBy, isEqual, Mutex, sortBy, sumBy } from "es-toolkit";
 
-import { runCheck } from "#checker/check/run-plan.ts";
+import { decideAnswer, findCulprit } from "#checker/check/decide-answer.ts";
+import { afterEnd } from "#checker/check/decide-verdict.ts";
 import { ThreadPool } from "#checker/check/executors/threads.ts";
 import { tuneCompiler } from "#checker/check/executors/tune-compiler.ts";
-import { resolveVariant } from "#checker/options/setup.ts";
 import { planCheck } from "#checker/check/plan.ts";
 import { createQuestion } from "#checker/check/question.ts";
 import { isViolation, sortResults, type Result } from "#checker/check/result.ts";
+import { runCheck } from "#checker/check/run-plan.ts";
 import { leaveOpen, type Executor, type Task } from "#checker/check/task.ts";
-import { afterEnd } from "#checker/check/decide-verdict.ts";
-import { decideAnswer, findCulprit } from "#checker/check/decide-answer.ts";
+import { resolveVariant } from "#checker/options/setup.ts";
 import { isModulePath } from "#checker/variants/compile.ts";
 import { mutantVariants } from "#checker/variants/mutants.ts";
-import type { RaftVariant } from "#model/cluster/variants.ts";
+import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { startTable } from "./table.ts";

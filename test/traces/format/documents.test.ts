@@ -7,16 +7,16 @@ import fc from "fast-check";
 import { expect, test, type TestContext } from "vitest";
 
 import { replay } from "#checker/api.ts";
-import { verdicts, scopeKinds } from "#checker/check/result.ts";
-import { etcdVariants } from "#model/cluster/variants.ts";
-import type { RecoveryTimeEstimate } from "#checker/core/findings/recovery-estimate.ts";
 import type { CheckReport } from "#checker/check/report/schema.ts";
+import { verdicts, scopeKinds } from "#checker/check/result.ts";
+import type { RecoveryTimeEstimate } from "#checker/core/findings/recovery-estimate.ts";
+import { etcdVariants } from "#model/cluster/variants/variants.ts";
+import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
 import type { VariantFile } from "#traces/format/input-files.ts";
 import { parseTraceDocument } from "#traces/format/read.ts";
 import { serializeQuorateDocument, type QuorateDocument } from "#traces/format/write.ts";
-import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
-import { parseByFormat } from "./schemas.ts";
 import { quorateVersion } from "#traces/util/version.ts";
+import { parseByFormat } from "./schemas.ts";
 
 const count = fc.maxSafeNat();
 /** Generates names. It excludes "__proto__", which the parser rejects as a key. */

@@ -9,7 +9,7 @@
 
 import { memoize } from "es-toolkit";
 
-import { modeledReleases, newestRelease } from "#model/cluster/releases.ts";
+import { modeledReleases, newestRelease } from "#model/cluster/variants/releases.ts";
 import { memoizeByObject } from "#model/memoize.ts";
 import type { ParsedRaftLine } from "#traces/format/raft-lines.ts";
 import type { HistoryEvent } from "./causal-order.ts";

@@ -1,6 +1,6 @@
 /** Interprets the etcd version and settings of a member, and maps them to a model variant. */
 
-import { newestRelease } from "#model/cluster/releases.ts";
+import { newestRelease } from "#model/cluster/variants/releases.ts";
 import { isMessageType, isResponseType } from "#model/raft/message.ts";
 import type { ParsedRaftLine } from "#traces/format/raft-lines.ts";
 import type { LoggedServerSettings } from "./history.ts";

@@ -10,12 +10,12 @@
  * the invariant is not known to hold.
  */
 
-import { classifyOwnField } from "#model/cluster/numbered-fields.ts";
+import { weaken, type Finding } from "#checker/core/findings/finding.ts";
+import { voteOncePerTermInvariant } from "#checker/core/properties/invariants.ts";
+import { classifyOwnField } from "#model/cluster/keys/numbered-fields.ts";
 import { memoizeByObject } from "#model/memoize.ts";
 import { isMessageType, type Message } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
-import { weaken, type Finding } from "#checker/core/findings/finding.ts";
-import { voteOncePerTermInvariant } from "#checker/core/properties/invariants.ts";
 import { becomesLeader, type MonitoredStep } from "./step-rules.ts";
 
 export class OwnVoteMonitor {

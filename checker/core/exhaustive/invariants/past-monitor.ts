@@ -7,12 +7,12 @@
  * there is the argument of term-order.ts.
  */
 
-import type { Member } from "#model/cluster/member.ts";
-import type { Scenario } from "#model/cluster/scenarios.ts";
-import type { ClusterTransitionSystem, EnabledMemberTransitions } from "#model/cluster/system.ts";
-import type { NodeState } from "#model/raft/node.ts";
 import type { ClusterSearchResult } from "#checker/core/exhaustive/incompleteness.ts";
 import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
+import type { Member } from "#model/cluster/member.ts";
+import type { Scenario } from "#model/cluster/scenarios/scenarios.ts";
+import type { ClusterTransitionSystem, EnabledMemberTransitions } from "#model/cluster/system.ts";
+import type { NodeState } from "#model/raft/node.ts";
 import { OwnVoteMonitor } from "./own-votes.ts";
 import { StepRuleMonitor } from "./step-rules.ts";
 import { followFromTermOrder, assumptionsOfTermOrder, TermOrderMonitor } from "./term-order.ts";

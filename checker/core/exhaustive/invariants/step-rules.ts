@@ -36,8 +36,11 @@ import {
   findMissingEntry,
   listVotes,
 } from "#checker/core/properties/invariants.ts";
-import { hasFalseAcknowledgment, mayStartInconsistent } from "#model/cluster/inconsistent-start.ts";
-import type { Scenario } from "#model/cluster/scenarios.ts";
+import {
+  hasFalseAcknowledgment,
+  mayStartInconsistent,
+} from "#model/cluster/scenarios/inconsistent-start.ts";
+import type { Scenario } from "#model/cluster/scenarios/scenarios.ts";
 import { noNode, type NodeId } from "#model/raft/ids.ts";
 import { isLogAtLeastAsUpToDate, lastIndex, lastTerm, termAt } from "#model/raft/log.ts";
 import type { Message } from "#model/raft/message.ts";

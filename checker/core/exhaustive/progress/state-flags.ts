@@ -3,15 +3,15 @@
  * get the results as flags: one byte per state, which is 1 where the condition is true.
  */
 
+import type { ExploredGraph } from "#checker/core/exhaustive/incompleteness.ts";
+import { hasLeaderWithQuorum } from "#checker/core/properties/leaders.ts";
+import { nodeStateKey } from "#model/cluster/keys/state-keys.ts";
 import type { Member } from "#model/cluster/member.ts";
-import { nodeStateKey } from "#model/cluster/state-keys.ts";
 import type { ClusterState } from "#model/cluster/system.ts";
 import { memoizeByObject } from "#model/memoize.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import type { QuorumRule } from "#model/raft/rules.ts";
 import { copyNode } from "#model/raft/update.ts";
-import type { ExploredGraph } from "#checker/core/exhaustive/incompleteness.ts";
-import { hasLeaderWithQuorum } from "#checker/core/properties/leaders.ts";
 
 /** Flags the states that have a leader with a quorum. */
 export const flagStatesWithLeader = (explored: ExploredGraph, quorum?: QuorumRule): Uint8Array =>

@@ -14,26 +14,26 @@
 
 import { omit } from "es-toolkit";
 
+import { explainBoundsHit } from "#checker/core/exhaustive/incompleteness.ts";
+import { searchBreadthFirst } from "#checker/core/explore/bfs.ts";
+import { Exploration } from "#checker/core/explore/search.ts";
+import { followWrite, anyWrite } from "#checker/core/properties/client-write.ts";
+import { isExemptFromRecovery } from "#checker/core/properties/must-recover.ts";
+import { eventuallyRecovers, type RecoveryGoal } from "#checker/core/properties/recovery.ts";
+import { TermNormalizationError } from "#checker/core/variant-steps/step-call.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import { overrideSearchConfig } from "#model/cluster/config.ts";
 import type { WriteHistory, ClusterEnvironment } from "#model/cluster/environment.ts";
+import { stopFaults, withoutFaults } from "#model/cluster/faults/stop-faults.ts";
 import type { Member } from "#model/cluster/member.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
-import { stopFaults, withoutFaults } from "#model/cluster/stop-faults.ts";
-import { findDeclaredQuorum } from "#model/cluster/variant-modules.ts";
+import { findDeclaredQuorum } from "#model/cluster/variants/variant-modules.ts";
 import { lastIndex } from "#model/raft/log.ts";
 import type { QuorumRule } from "#model/raft/rules.ts";
 import { createCanonicalizer, withWriteRenumbered } from "#model/reductions/canonical.ts";
 import type { InvariantProperty } from "#model/system/transition-system.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { formatCountWithNoun } from "#traces/util/format.ts";
-import { explainBoundsHit } from "#checker/core/exhaustive/incompleteness.ts";
-import { searchBreadthFirst } from "#checker/core/explore/bfs.ts";
-import { Exploration } from "#checker/core/explore/search.ts";
-import { followWrite, anyWrite } from "#checker/core/properties/client-write.ts";
-import { eventuallyRecovers, type RecoveryGoal } from "#checker/core/properties/recovery.ts";
-import { isExemptFromRecovery } from "#checker/core/properties/must-recover.ts";
-import { TermNormalizationError } from "#checker/core/variant-steps/step-call.ts";
 
 export interface TrapSearchResult {
   readonly outcome: "trap" | "wayOut" | "undecided";

@@ -2,9 +2,9 @@
 
 import { resolveModule } from "#checker/core/variant-steps/loaded-module.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
+import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { readScenario } from "#traces/format/record.ts";
-import type { RaftVariant } from "#model/cluster/variants.ts";
 
 /** A trace identifies a state by this many hexadecimal digits of the SHA-256 hash of its key. */
 export const hashDigits = 12;

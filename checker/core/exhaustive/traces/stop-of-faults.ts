@@ -5,13 +5,13 @@
  * which the network is synchronous, and only the request of the trap's goal is allowed.
  */
 
+import type { RecoveryGoal } from "#checker/core/properties/recovery.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
+import { drawOpenTimeout, stopFaults, withoutFaults } from "#model/cluster/faults/stop-faults.ts";
 import type { ClusterStep, StepLister } from "#model/cluster/path.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
-import { drawOpenTimeout, stopFaults, withoutFaults } from "#model/cluster/stop-faults.ts";
 import type { ClusterState } from "#model/cluster/system.ts";
 import type { RecordableClusterModel } from "#traces/format/record.ts";
-import type { RecoveryGoal } from "#checker/core/properties/recovery.ts";
 import { createUnreducedStateMachine } from "./concretize.ts";
 
 /**

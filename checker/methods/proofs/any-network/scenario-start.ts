@@ -39,7 +39,7 @@
  *    this violates none. Its leaders conflict with no later one, by 3. Its commit indexes and votes are in the
  *    nodes of the search. The only new entries of its terms come from the first term's leader, which already has
  *    all others of that term. A state that may lack this, or any other invariant of Raft, is declined
- *    (model/cluster/inconsistent-start.ts).
+ *    (model/cluster/scenarios/inconsistent-start.ts).
  *
  * `cuts` is checked on every transition of the search, and tested on the audit's sample, whose random executions
  * begin in the scenario. The other demands concern only the initial state, and this file checks them.
@@ -47,7 +47,11 @@
 
 import { omit, sortBy, uniq } from "es-toolkit";
 
-import { createInitialState } from "#model/cluster/initial-state.ts";
+import { ProofFailure } from "#checker/core/findings/method.ts";
+import { History } from "#checker/core/properties/history.ts";
+import { safetyProperties } from "#checker/core/properties/properties.ts";
+import { observeNode } from "#checker/methods/sampling/observed-steps.ts";
+import { createInitialState } from "#model/cluster/scenarios/initial-state.ts";
 import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
 import { noNode, type NodeId } from "#model/raft/ids.ts";
 import { lastIndex, lastTerm } from "#model/raft/log.ts";
@@ -56,10 +60,6 @@ import { quorumSize } from "#model/raft/quorum.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import { invertPermutation, relabelNode } from "#model/reductions/relabel.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
-import { ProofFailure } from "#checker/core/findings/method.ts";
-import { History } from "#checker/core/properties/history.ts";
-import { safetyProperties } from "#checker/core/properties/properties.ts";
-import { observeNode } from "#checker/methods/sampling/observed-steps.ts";
 import { Cuts } from "./cuts.ts";
 import {
   createAbstractFollower,

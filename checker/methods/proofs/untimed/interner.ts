@@ -11,7 +11,9 @@
  * shape. Their relations are the same numbers in another order.
  */
 
-import { messageKey, nodeStateKey, progressKey } from "#model/cluster/state-keys.ts";
+import { isRequest } from "#checker/core/exhaustive/delivery-order.ts";
+import { RowTable } from "#checker/core/explore/row-table.ts";
+import { messageKey, nodeStateKey, progressKey } from "#model/cluster/keys/state-keys.ts";
 import { createNumbering } from "#model/memoize.ts";
 import { noNode, type NodeId } from "#model/raft/ids.ts";
 import type { Message } from "#model/raft/message.ts";
@@ -19,8 +21,6 @@ import type { NodeState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import { copyNode, copyProgress } from "#model/raft/update.ts";
 import { relabelMessage, relabelNode, type MemberPermutation } from "#model/reductions/relabel.ts";
-import { isRequest } from "#checker/core/exhaustive/delivery-order.ts";
-import { RowTable } from "#checker/core/explore/row-table.ts";
 
 /** A node without its election timer. It repeats the fields that every step reads, to save a cache miss. */
 export interface UntimedNode extends Pick<NodeState, "term" | "role" | "lead"> {

@@ -8,8 +8,11 @@
 
 import { range, uniq } from "es-toolkit";
 
+import { isRequest } from "#checker/core/exhaustive/delivery-order.ts";
+import { ProofFailure } from "#checker/core/findings/method.ts";
+import { stepResultKey } from "#checker/core/variant-steps/step-call.ts";
+import { nodeStateKey } from "#model/cluster/keys/state-keys.ts";
 import type { extractRaftStepEffects } from "#model/cluster/member-transition.ts";
-import { nodeStateKey } from "#model/cluster/state-keys.ts";
 import { computeMaxElectionTimeout } from "#model/raft/election.ts";
 import type { InputWithoutTimeoutDraws, RaftStepResult } from "#model/raft/inputs.ts";
 import { isResponseType, type Message } from "#model/raft/message.ts";
@@ -22,9 +25,6 @@ import {
   relabelResult,
   type MemberPermutation,
 } from "#model/reductions/relabel.ts";
-import { isRequest } from "#checker/core/exhaustive/delivery-order.ts";
-import { ProofFailure } from "#checker/core/findings/method.ts";
-import { stepResultKey } from "#checker/core/variant-steps/step-call.ts";
 
 /** Thrown when a step depends on member IDs. The proof can be repeated without symmetry. */
 export class SymmetryBroken extends ProofFailure {}

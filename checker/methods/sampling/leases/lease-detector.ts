@@ -87,7 +87,7 @@ export class LeaseDetector {
       result = this.step(receiver, withTimeoutDraws({ kind: "deliver", message }, draws), rules);
     }
 
-    // Of several answers, the one with the lowest index is judged (see model/cluster/reads.ts).
+    // Of several answers, the one with the lowest index is judged (see model/cluster/requests/reads.ts).
     const answers = result.readStates?.filter((each) => each.context === context) ?? [];
     const answer = minBy(answers, ({ index }) => index);
     return answer === undefined ? null : { contact: contact.id, index: answer.index };

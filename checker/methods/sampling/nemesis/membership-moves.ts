@@ -10,7 +10,7 @@
 import { difference, partition } from "es-toolkit";
 
 import { sometimes } from "#checker/methods/random.ts";
-import { listArbitraryChanges } from "#model/cluster/membership-changes.ts";
+import { listArbitraryChanges } from "#model/cluster/requests/membership-changes.ts";
 import type { NodeId } from "#model/raft/ids.ts";
 import { lastIndex } from "#model/raft/log.ts";
 import { applyConfChange, membershipOf, votersOf } from "#model/raft/membership.ts";

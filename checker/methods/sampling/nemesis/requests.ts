@@ -7,8 +7,8 @@
 import { partition } from "es-toolkit";
 
 import { rarely, sometimes, type Random } from "#checker/methods/random.ts";
-import { listArbitraryChanges } from "#model/cluster/membership-changes.ts";
-import { listOwnInputs } from "#model/cluster/own-inputs.ts";
+import { listArbitraryChanges } from "#model/cluster/requests/membership-changes.ts";
+import { listOwnInputs } from "#model/cluster/requests/own-inputs.ts";
 import type { NodeId } from "#model/raft/ids.ts";
 import { assertNever, type ConfChange } from "#model/raft/node.ts";
 import type { Nemesis } from "./nemesis.ts";

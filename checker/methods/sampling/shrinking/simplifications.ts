@@ -11,7 +11,7 @@ import { omit, range, uniq } from "es-toolkit";
 import { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
 import type { ScheduleAction } from "#checker/methods/sampling/schedule.ts";
 import { keepRemovedRunning } from "#checker/methods/sampling/starts.ts";
-import { defaultMemberIdentities, type Scenario } from "#model/cluster/scenarios.ts";
+import { defaultMemberIdentities, type Scenario } from "#model/cluster/scenarios/scenarios.ts";
 import { noNode, type NodeId } from "#model/raft/ids.ts";
 import { nameMembers, numberMembers } from "#traces/format/member-names.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";

@@ -2,11 +2,11 @@
 
 import type { Bounds } from "#checker/check/bounds.ts";
 import type { CheckOptions } from "#checker/check/check-options.ts";
-import { resolveVariant } from "#checker/options/setup.ts";
 import { createQuestion } from "#checker/check/question.ts";
 import type { Decision, Result, Row, Verdict } from "#checker/check/result.ts";
 import type { RecoveryTimeEstimate } from "#checker/core/findings/recovery-estimate.ts";
-import type { RaftVariant } from "#model/cluster/variants.ts";
+import { resolveVariant } from "#checker/options/setup.ts";
+import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import { readDocument } from "#test/documents/markdown.ts";
 import { nameSearch, type ScreenPart } from "#test/support/results.ts";
 import type { Trace } from "#traces/format/documents.ts";

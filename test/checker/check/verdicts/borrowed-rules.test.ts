@@ -11,7 +11,7 @@ import { drawStart } from "#checker/methods/sampling/starts.ts";
 import type { ModelOptions } from "#checker/options/schema.ts";
 import { resolveModelOptions, resolveVariant } from "#checker/options/setup.ts";
 import { parseVariantDocument } from "#checker/options/variant-files.ts";
-import { findBorrowedRules, modelsMembership } from "#model/cluster/borrowed-rules.ts";
+import { findBorrowedRules, modelsMembership } from "#model/cluster/variants/borrowed-rules.ts";
 import type { VersionRules } from "#model/raft/rules.ts";
 import { resolveWholeSample } from "#test/support/plan.ts";
 

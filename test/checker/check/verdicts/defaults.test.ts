@@ -9,7 +9,7 @@ import { expect, test, type TestContext } from "vitest";
 
 import type { Bounds } from "#checker/check/bounds.ts";
 import { buildModel, resolveModelOptions } from "#checker/options/setup.ts";
-import { defaultMemberIdentities } from "#model/cluster/scenarios.ts";
+import { defaultMemberIdentities } from "#model/cluster/scenarios/scenarios.ts";
 import { worstOf } from "#test/checker/check/support.ts";
 import { check } from "#test/support/api.ts";
 import { listExcesses, listTraceBounds } from "#test/support/fault-counts.ts";

@@ -15,7 +15,7 @@ import {
 import { safetyProperties } from "#checker/core/properties/properties.ts";
 import { untimedProof } from "#checker/methods/proofs/untimed/untimed-proof.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
-import { mayStartInconsistent } from "#model/cluster/inconsistent-start.ts";
+import { mayStartInconsistent } from "#model/cluster/scenarios/inconsistent-start.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import { worstOf } from "#test/checker/check/support.ts";
 import { simulateRecovery } from "#test/checker/methods/simulation/simulate.support.ts";

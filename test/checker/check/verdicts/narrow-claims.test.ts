@@ -16,7 +16,7 @@ import type { Row } from "#checker/check/result.ts";
 import { formatCheckScreen } from "#checker/cli/output/check-screen.ts";
 import { buildModel, resolveVariant } from "#checker/options/setup.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
-import { listScenarioMembers } from "#model/cluster/scenarios.ts";
+import { listScenarioMembers } from "#model/cluster/scenarios/scenarios.ts";
 import { buildRow, mine, moveTo, readExample, searched } from "#test/checker/check/report/rows.ts";
 import { formatScreen } from "#test/checker/variants/designs.support.ts";
 import { readDocument } from "#test/documents/markdown.ts";

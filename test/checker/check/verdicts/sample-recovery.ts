@@ -4,11 +4,11 @@
  */
 
 import { hasLeaderWithQuorum } from "#checker/core/properties/leaders.ts";
-import { zeroFaultBudgets } from "#model/cluster/budgets.ts";
 import { defaultSearchConfig } from "#model/cluster/config.ts";
-import { createInitialState } from "#model/cluster/initial-state.ts";
 import { isLinkUp, type Member } from "#model/cluster/member.ts";
-import { resolveMemberRules } from "#model/cluster/scenarios.ts";
+import { zeroFaultBudgets } from "#model/cluster/scenarios/budgets.ts";
+import { createInitialState } from "#model/cluster/scenarios/initial-state.ts";
+import { resolveMemberRules } from "#model/cluster/scenarios/scenarios.ts";
 import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
 import type { Message } from "#model/raft/message.ts";
 import type { RaftRules } from "#model/raft/rules.ts";

@@ -2,10 +2,10 @@
 
 import { expect } from "vitest";
 
-import { buildModel } from "#checker/options/setup.ts";
 import { formatEstimate } from "#checker/check/report/estimate.ts";
 import { isAboutSafety, sortResults } from "#checker/check/result.ts";
-import { etcdVariants } from "#model/cluster/variants.ts";
+import { buildModel } from "#checker/options/setup.ts";
+import { etcdVariants } from "#model/cluster/variants/variants.ts";
 import { worstOf } from "#test/checker/check/support.ts";
 import { simulateRecovery } from "#test/checker/methods/simulation/simulate.support.ts";
 import { check } from "#test/support/api.ts";

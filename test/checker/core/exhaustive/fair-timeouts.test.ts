@@ -18,7 +18,7 @@ import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
 import { listEnabledSteps } from "#model/cluster/path.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { ClusterState } from "#model/cluster/system.ts";
-import { etcdVariants } from "#model/cluster/variants.ts";
+import { etcdVariants } from "#model/cluster/variants/variants.ts";
 import { createCluster } from "#model/reductions/compose.ts";
 import { canonicalizeState } from "#model/system/successors.ts";
 import { buildFixtureSetup, buildMemberSpecs } from "#test/support/builders.ts";

@@ -25,7 +25,7 @@ import { tally, type Pair } from "#checker/methods/comparison/tally.ts";
 import { resolveVariant } from "#checker/options/setup.ts";
 import { loadVariantModuleObject } from "#checker/variants/load.ts";
 import { resolveSetupRules } from "#model/cluster/setup.ts";
-import type { RaftVariant } from "#model/cluster/variants.ts";
+import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import { findCase } from "#test/support/corpus.ts";
 import { planFor, runPlan, scaleSamples, selectTasks } from "#test/support/plan.ts";
 import { getTestSeed } from "#test/support/seeded.ts";

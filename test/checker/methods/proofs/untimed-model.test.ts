@@ -3,18 +3,22 @@
 import { compact, range, uniq } from "es-toolkit";
 import { expect, test, vi } from "vitest";
 
-import { UntimedModel } from "#checker/methods/proofs/untimed/model.ts";
-import type { UntimedMember, UntimedState } from "#checker/methods/proofs/untimed/state.ts";
-import { avoidTermZero, createRenumberer } from "#checker/methods/proofs/untimed/renumber.ts";
 import { endElection } from "#checker/methods/proofs/untimed/forget.ts";
+import { UntimedModel } from "#checker/methods/proofs/untimed/model.ts";
+import { adaptModule } from "#checker/methods/proofs/untimed/module.ts";
+import { avoidTermZero, createRenumberer } from "#checker/methods/proofs/untimed/renumber.ts";
+import type { UntimedMember, UntimedState } from "#checker/methods/proofs/untimed/state.ts";
 import { UntimedSteps } from "#checker/methods/proofs/untimed/steps.ts";
 import { StateNumbering } from "#checker/methods/proofs/untimed/symmetry.ts";
 import { mayPropose } from "#checker/methods/proofs/untimed/writes.ts";
-import { emptyMember } from "#model/cluster/scenarios.ts";
+import { ignore, update } from "#checker/variants/helpers.ts";
+import { emptyMember } from "#model/cluster/scenarios/scenarios.ts";
 import { resolveSetupRules } from "#model/cluster/setup.ts";
 import { withTimeoutDraws } from "#model/raft/inputs.ts";
 import type { Message } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
+import * as canonical from "#model/reductions/canonical.ts";
+import { createCluster } from "#model/reductions/compose.ts";
 import {
   buildFixtureSetup,
   buildLeader,
@@ -33,10 +37,6 @@ import {
   loadModule,
   type Condition,
 } from "./untimed.support.ts";
-import { createCluster } from "#model/reductions/compose.ts";
-import { adaptModule } from "#checker/methods/proofs/untimed/module.ts";
-import { ignore, update } from "#checker/variants/helpers.ts";
-import * as canonical from "#model/reductions/canonical.ts";
 
 type Fields = Partial<Omit<UntimedMember, "node">> & { node?: FixtureOverrides<NodeState> };
 

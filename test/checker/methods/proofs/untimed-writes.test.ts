@@ -15,8 +15,8 @@ import { toModelMembers, type UntimedState } from "#checker/methods/proofs/untim
 import { UntimedSteps } from "#checker/methods/proofs/untimed/steps.ts";
 import * as writes from "#checker/methods/proofs/untimed/writes.ts";
 import { resolveModelOptions } from "#checker/options/setup.ts";
-import { zeroFaultBudgets } from "#model/cluster/budgets.ts";
 import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
+import { zeroFaultBudgets } from "#model/cluster/scenarios/budgets.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { VersionRules } from "#model/raft/rules.ts";
 import { createCluster } from "#model/reductions/compose.ts";

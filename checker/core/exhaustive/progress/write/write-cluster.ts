@@ -12,17 +12,6 @@
 
 import { memoize, omit } from "es-toolkit";
 
-import { zeroFaultBudgets } from "#model/cluster/budgets.ts";
-import type { ClusterEnvironment, SharedEffect, WriteHistory } from "#model/cluster/environment.ts";
-import type { Member } from "#model/cluster/member.ts";
-import { listEnabledSteps, type ClusterStep } from "#model/cluster/path.ts";
-import type { ModelSetup } from "#model/cluster/setup.ts";
-import type { ClusterState, ClusterTransitionSystem } from "#model/cluster/system.ts";
-import { findDeclaredQuorum } from "#model/cluster/variant-modules.ts";
-import { memoizeByObject } from "#model/memoize.ts";
-import type { Message } from "#model/raft/message.ts";
-import type { VersionRules } from "#model/raft/rules.ts";
-import { withWriteRenumbered } from "#model/reductions/canonical.ts";
 import {
   appendsUnasked,
   followWrite,
@@ -30,6 +19,17 @@ import {
   listUnsubmittedWrites,
 } from "#checker/core/properties/client-write.ts";
 import { mustEndJoint } from "#checker/core/properties/joint-consensus.ts";
+import type { ClusterEnvironment, SharedEffect, WriteHistory } from "#model/cluster/environment.ts";
+import type { Member } from "#model/cluster/member.ts";
+import { listEnabledSteps, type ClusterStep } from "#model/cluster/path.ts";
+import { zeroFaultBudgets } from "#model/cluster/scenarios/budgets.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import type { ClusterState, ClusterTransitionSystem } from "#model/cluster/system.ts";
+import { findDeclaredQuorum } from "#model/cluster/variants/variant-modules.ts";
+import { memoizeByObject } from "#model/memoize.ts";
+import type { Message } from "#model/raft/message.ts";
+import type { VersionRules } from "#model/raft/rules.ts";
+import { withWriteRenumbered } from "#model/reductions/canonical.ts";
 
 /** How long a write is followed. Raft may lose a write together with its leader. */
 export type WriteExtent = "whileLeaderLasts" | "acrossLeaders";

@@ -14,15 +14,9 @@
  * A settled state is also *stable* if only a fault or a request could depose its leader.
  */
 
-import {
-  edgeLabelFlags,
-  faultOrRepairLabels,
-  leaderChangeLabels,
-} from "#model/cluster/edge-labels.ts";
-import { findDeclaredQuorum } from "#model/cluster/variant-modules.ts";
-import type { SearchSnapshot } from "#checker/core/exhaustive/search-snapshot.ts";
 import type { ClusterSearchResult } from "#checker/core/exhaustive/incompleteness.ts";
 import { flagStatesWithLeader } from "#checker/core/exhaustive/progress/state-flags.ts";
+import type { SearchSnapshot } from "#checker/core/exhaustive/search-snapshot.ts";
 import { findStableStates } from "#checker/core/graph/liveness.ts";
 import {
   findSccsCached,
@@ -31,6 +25,12 @@ import {
   unionOfLabelsByComponent,
 } from "#checker/core/graph/scc.ts";
 import { isRunningLeader } from "#checker/core/properties/client-write.ts";
+import {
+  edgeLabelFlags,
+  faultOrRepairLabels,
+  leaderChangeLabels,
+} from "#model/cluster/edge-labels.ts";
+import { findDeclaredQuorum } from "#model/cluster/variants/variant-modules.ts";
 
 /** The labels of the steps that need not happen. Even a link that may flap forever may stay as it is. */
 export const optionalLabels = faultOrRepairLabels | edgeLabelFlags.request | edgeLabelFlags.flap;

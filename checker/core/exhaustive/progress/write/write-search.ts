@@ -10,10 +10,6 @@
  * on its way, which unsafe-writes.ts reports.
  */
 
-import type { Member } from "#model/cluster/member.ts";
-import { findDeclaredQuorum } from "#model/cluster/variant-modules.ts";
-import type { Trace } from "#traces/format/documents.ts";
-import type { SearchSnapshot } from "#checker/core/exhaustive/search-snapshot.ts";
 import { explainIncompleteSearch } from "#checker/core/exhaustive/incompleteness.ts";
 import { analyzeGoal, findStateAvoiding } from "#checker/core/exhaustive/progress/goal-analysis.ts";
 import {
@@ -22,6 +18,7 @@ import {
 } from "#checker/core/exhaustive/progress/progress-analysis.ts";
 import { flagStatesWhere } from "#checker/core/exhaustive/progress/state-flags.ts";
 import { explainStoppedTime } from "#checker/core/exhaustive/progress/time-limits.ts";
+import type { SearchSnapshot } from "#checker/core/exhaustive/search-snapshot.ts";
 import { recordProgressTrace } from "#checker/core/exhaustive/traces/progress-trace.ts";
 import {
   addReasons,
@@ -40,6 +37,9 @@ import {
   eventuallyCommitted,
   eventuallyStableLeader,
 } from "#checker/core/properties/progress-properties.ts";
+import type { Member } from "#model/cluster/member.ts";
+import { findDeclaredQuorum } from "#model/cluster/variants/variant-modules.ts";
+import type { Trace } from "#traces/format/documents.ts";
 import { findUnsafeWrites } from "./unsafe-writes.ts";
 import { getWrite } from "./write-cluster.ts";
 import {

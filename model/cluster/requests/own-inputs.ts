@@ -12,23 +12,23 @@
 
 import { isEqual } from "es-toolkit";
 
-import type { NodeId } from "#model/raft/ids.ts";
-import type { OwnInput } from "#model/raft/inputs.ts";
-import type { RaftRules, VersionRules } from "#model/raft/rules.ts";
 import {
   applyDetectorEffect,
   listCuts,
   withDetectorFacts,
   type DetectorEffect,
   type Notice,
-} from "./failure-detector.ts";
-import { extendEffect, type ModelMemberTransition } from "./member-transition.ts";
-import { isLinkUp, type Member } from "./member.ts";
-import { nodeStateKey } from "./state-keys.ts";
-import { awaitsDisk } from "./power-loss.ts";
-import type { ClusterTransitionSystem } from "./system.ts";
-import { expandStep, type TransitionContext } from "./transition-context.ts";
-import { findModule } from "./variant-modules.ts";
+} from "#model/cluster/faults/failure-detector.ts";
+import { awaitsDisk } from "#model/cluster/faults/power-loss.ts";
+import { nodeStateKey } from "#model/cluster/keys/state-keys.ts";
+import { extendEffect, type ModelMemberTransition } from "#model/cluster/member-transition.ts";
+import { isLinkUp, type Member } from "#model/cluster/member.ts";
+import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
+import { expandStep, type TransitionContext } from "#model/cluster/transition-context.ts";
+import { findModule } from "#model/cluster/variants/variant-modules.ts";
+import type { NodeId } from "#model/raft/ids.ts";
+import type { OwnInput } from "#model/raft/inputs.ts";
+import type { RaftRules, VersionRules } from "#model/raft/rules.ts";
 
 /** Returns the cluster with the inputs of its module. `cluster` must not have reductions yet. */
 export function withOwnInputs(

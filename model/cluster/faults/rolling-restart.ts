@@ -6,14 +6,18 @@
  * get a label, and the cluster excludes that label in the states in which the operator would wait.
  */
 
+import type { ClusterAction } from "#model/cluster/actions.ts";
+import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
+import { extendEffect } from "#model/cluster/member-transition.ts";
+import type { Member } from "#model/cluster/member.ts";
+import type { Scenario } from "#model/cluster/scenarios/scenarios.ts";
+import {
+  mapTransitions,
+  type ClusterState,
+  type ClusterTransitionSystem,
+} from "#model/cluster/system.ts";
+import { versionOf } from "#model/cluster/variants/upgrades.ts";
 import { lastIndex, lastTerm } from "#model/raft/log.ts";
-import type { ClusterAction } from "./actions.ts";
-import { edgeLabelFlags } from "./edge-labels.ts";
-import type { Member } from "./member.ts";
-import { extendEffect } from "./member-transition.ts";
-import type { Scenario } from "./scenarios.ts";
-import { mapTransitions, type ClusterState, type ClusterTransitionSystem } from "./system.ts";
-import { versionOf } from "./upgrades.ts";
 
 const { byOperator, stopsLeader, earlyTimeout, resignation, stepDown } = edgeLabelFlags;
 

@@ -8,9 +8,13 @@
  * The declaration travels in `rules.unsupported`, so that tasks and traces carry it without the module's code.
  */
 
+import {
+  scenarioHasMembershipChanges,
+  staleIndex,
+  type Scenario,
+} from "#model/cluster/scenarios/scenarios.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { VersionRules } from "#model/raft/rules.ts";
-import { scenarioHasMembershipChanges, staleIndex, type Scenario } from "./scenarios.ts";
-import type { ModelSetup } from "./setup.ts";
 import type { RaftVariant } from "./variants.ts";
 
 export const optionalFeatures = ["reads", "snapshots", "membership"] as const;

@@ -3,7 +3,7 @@
  * execution. The table below defines their type, options, JSON schemas and wording.
  */
 
-import type { ClusterActionKind } from "./actions.ts";
+import type { ClusterActionKind } from "#model/cluster/actions.ts";
 
 /**
  * - "fault": the event may depose a leader, so liveness assumes that it stops eventually;

@@ -18,10 +18,15 @@
 
 import { minBy } from "es-toolkit";
 
-import type { ClientReadEffect } from "./environment.ts";
-import { type ModelMemberTransition, extendEffect } from "./member-transition.ts";
-import { copyMember, knowsLeader, type Member, type ReadIndexLoopState } from "./member.ts";
-import { isUserModule } from "./variant-modules.ts";
+import type { ClientReadEffect } from "#model/cluster/environment.ts";
+import { type ModelMemberTransition, extendEffect } from "#model/cluster/member-transition.ts";
+import {
+  copyMember,
+  knowsLeader,
+  type Member,
+  type ReadIndexLoopState,
+} from "#model/cluster/member.ts";
+import { isUserModule } from "#model/cluster/variants/variant-modules.ts";
 import { noNode, type LogIndex } from "#model/raft/ids.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 

@@ -8,6 +8,12 @@
  * never change: a new field must add nothing while it is absent.
  */
 
+import type {
+  BrokenLink,
+  InFlightMessage,
+  Member,
+  ReadIndexLoopState,
+} from "#model/cluster/member.ts";
 import { memoizeByObject } from "#model/memoize.ts";
 import type { Message } from "#model/raft/message.ts";
 import type {
@@ -29,7 +35,6 @@ import type {
   StoredState,
 } from "#model/raft/node.ts";
 import type { EveryField } from "#model/raft/update.ts";
-import type { BrokenLink, InFlightMessage, Member, ReadIndexLoopState } from "./member.ts";
 
 /**
  * A key function for each field of `Value`. All fields are required, so omitting a new field is a

@@ -3,10 +3,10 @@
  * it serializes each only once, and gives it a small number, from which the key of a member is built.
  */
 
+import type { SearchConfig } from "#model/cluster/config.ts";
+import type { InFlightMessage, Member } from "#model/cluster/member.ts";
 import { memoizeByObject } from "#model/memoize.ts";
 import type { EveryField } from "#model/raft/update.ts";
-import type { SearchConfig } from "./config.ts";
-import type { InFlightMessage, Member } from "./member.ts";
 import { createMemberKeyFunction, messageKey, nodeStateKey, readStateKey } from "./state-keys.ts";
 
 const createStateInterners = () => ({

@@ -12,15 +12,15 @@
 
 import { isEqual, pick } from "es-toolkit";
 
+import type { NetworkModel } from "#model/cluster/config.ts";
+import { awaitsDisk } from "#model/cluster/faults/power-loss.ts";
+import type { StepCache } from "#model/cluster/keys/step-cache.ts";
+import type { ModelMemberTransition } from "#model/cluster/member-transition.ts";
+import { isLinkUp, type Member } from "#model/cluster/member.ts";
 import type { NodeId } from "#model/raft/ids.ts";
 import { isElectionType, isMessageType } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import { copyWith } from "#model/raft/update.ts";
-import type { NetworkModel } from "./config.ts";
-import type { ModelMemberTransition } from "./member-transition.ts";
-import { isLinkUp, type Member } from "./member.ts";
-import { awaitsDisk } from "./power-loss.ts";
-import type { StepCache } from "./step-cache.ts";
 
 /**
  * Tests whether liveness assumes that an execution has finitely many collisions. A synchronous

@@ -8,6 +8,8 @@
 
 import { omit } from "es-toolkit";
 
+import { classifyOwnField } from "#model/cluster/keys/numbered-fields.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
 import type {
   OwnInput,
   TimeoutDraws,
@@ -17,8 +19,6 @@ import type {
 import { isVoteRequestType, isMessageType } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import type { QuorumRule, RaftRules, VersionRules } from "#model/raft/rules.ts";
-import { classifyOwnField } from "./numbered-fields.ts";
-import type { ModelSetup } from "./setup.ts";
 import { versionOf } from "./upgrades.ts";
 
 /** One of the results that an input can have, depending on the random election timeouts. */

@@ -6,13 +6,13 @@
 
 import { cartesianProduct } from "es-toolkit";
 
+import type { MemberReplacementStep } from "#model/cluster/config.ts";
+import type { BrokenLink } from "#model/cluster/member.ts";
+import type { UpgradeRule } from "#model/cluster/variants/upgrades.ts";
 import { noNode, asNodeId, type NodeId } from "#model/raft/ids.ts";
 import type { ConfChange } from "#model/raft/node.ts";
-import type { BrokenLink } from "./member.ts";
-import type { MemberReplacementStep } from "./config.ts";
-import { zeroFaultBudgets, type FaultBudgets } from "./budgets.ts";
 import type { MemberRuleOverrides, RaftRules, ClusterSettings } from "#model/raft/rules.ts";
-import type { UpgradeRule } from "./upgrades.ts";
+import { zeroFaultBudgets, type FaultBudgets } from "./budgets.ts";
 
 /** A member's number in the model, its name, and its ID in etcd's logs. */
 export interface MemberIdentity {

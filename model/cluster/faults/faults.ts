@@ -1,24 +1,27 @@
 /** The transitions that inject a fault, and those that repair one. budgets.ts limits their number. */
 
-import { copyWith } from "#model/raft/update.ts";
-import { compactNode, pauseApply } from "#model/raft/membership.ts";
-import { countDeferredRestartTicks, countImmediateRestartTicks } from "#model/raft/restart.ts";
-import type { ClusterAction } from "./actions.ts";
-import { edgeLabelFlags } from "./edge-labels.ts";
+import type { ClusterAction } from "#model/cluster/actions.ts";
+import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
+import { dequeueMessage, findDeliverableInboxPositions } from "#model/cluster/inbox.ts";
+import { nodeStateKey } from "#model/cluster/keys/state-keys.ts";
 import {
   createTransitionWithoutRaftStep,
   stopMember,
   type ModelMemberTransition,
   type StepEnvironmentEffects,
-} from "./member-transition.ts";
-import { dequeueMessage, findDeliverableInboxPositions } from "./inbox.ts";
-import { setLinkBroken, untilResumed, type Member } from "./member.ts";
-import { nodeStateKey } from "./state-keys.ts";
-import { expandStep, type TransitionContext } from "./transition-context.ts";
-import { getVariantModuleTransitions, mayUpgrade } from "./variant-modules.ts";
-import { guaranteesOf } from "./guarantees.ts";
+} from "#model/cluster/member-transition.ts";
+import { setLinkBroken, untilResumed, type Member } from "#model/cluster/member.ts";
+import { expandStep, type TransitionContext } from "#model/cluster/transition-context.ts";
+import { guaranteesOf } from "#model/cluster/variants/guarantees.ts";
+import { isRollingRestart, versionOf } from "#model/cluster/variants/upgrades.ts";
+import {
+  getVariantModuleTransitions,
+  mayUpgrade,
+} from "#model/cluster/variants/variant-modules.ts";
+import { compactNode, pauseApply } from "#model/raft/membership.ts";
+import { countDeferredRestartTicks, countImmediateRestartTicks } from "#model/raft/restart.ts";
+import { copyWith } from "#model/raft/update.ts";
 import { listRestartStates, stallDisk } from "./power-loss.ts";
-import { isRollingRestart, versionOf } from "./upgrades.ts";
 
 /** Lists the faults of a running member and of its links, and their repairs. */
 export function listFaults(member: Member, context: TransitionContext): ModelMemberTransition[] {

@@ -19,18 +19,18 @@
 
 import { cartesianProduct, range, uniqBy } from "es-toolkit";
 
+import type { BudgetKind } from "#model/cluster/environment.ts";
+import { messageKey, nodeStateKey } from "#model/cluster/keys/state-keys.ts";
+import type { StepCache, StepOutcomeWithProbability } from "#model/cluster/keys/step-cache.ts";
+import type { Member } from "#model/cluster/member.ts";
+import { guaranteesOf } from "#model/cluster/variants/guarantees.ts";
+import { startsElection } from "#model/cluster/variants/variant-modules.ts";
+import { memoizeByObject } from "#model/memoize.ts";
 import { computeMaxElectionTimeout, createTimeoutWithLowerBound } from "#model/raft/election.ts";
 import { noNode } from "#model/raft/ids.ts";
 import type { InputWithoutTimeoutDraws } from "#model/raft/inputs.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
-import { memoizeByObject } from "#model/memoize.ts";
-import type { BudgetKind } from "./environment.ts";
-import type { Member } from "./member.ts";
-import { messageKey, nodeStateKey } from "./state-keys.ts";
-import type { StepCache, StepOutcomeWithProbability } from "./step-cache.ts";
-import { startsElection } from "./variant-modules.ts";
-import { guaranteesOf } from "./guarantees.ts";
 
 /** A tick on which an election timer or a heartbeat timer expires. */
 interface TimerExpiry {

@@ -4,11 +4,11 @@
  * until then, so that the invariants see a torn write only after a module's restart could repair it.
  */
 
+import { getVariantModuleTransitions } from "#model/cluster/variants/variant-modules.ts";
 import { toStoredState, withoutDisk } from "#model/raft/disk.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import type { VersionRules } from "#model/raft/rules.ts";
 import { copyNode } from "#model/raft/update.ts";
-import { getVariantModuleTransitions } from "./variant-modules.ts";
 
 /** Returns the node once its disk has stalled, or null if that has already happened. */
 export function stallDisk(node: NodeState, rules: VersionRules): NodeState | null {

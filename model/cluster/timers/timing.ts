@@ -6,10 +6,10 @@
  * whose network cannot exceed the bounds. All other properties must hold whatever the timing is.
  */
 
+import { getMaxMessageDelayTicks } from "#model/cluster/config.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import { findModule } from "#model/cluster/variants/variant-modules.ts";
 import type { VersionRules } from "#model/raft/rules.ts";
-import { getMaxMessageDelayTicks } from "./config.ts";
-import type { ModelSetup } from "./setup.ts";
-import { findModule } from "./variant-modules.ts";
 
 export const findDeclaredTiming = (rules: VersionRules) => findModule(rules)?.timing;
 

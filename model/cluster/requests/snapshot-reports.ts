@@ -10,14 +10,14 @@
  * unbounded skew, a scenario with compactions allows a report at any time.
  */
 
+import type { NetworkModel } from "#model/cluster/config.ts";
+import type { ModelMemberTransition } from "#model/cluster/member-transition.ts";
+import type { Member } from "#model/cluster/member.ts";
+import { expandStep, type TransitionContext } from "#model/cluster/transition-context.ts";
 import type { NodeId } from "#model/raft/ids.ts";
 import type { Message } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import { createSnapshotStatusMessage } from "#model/raft/step.ts";
-import type { NetworkModel } from "./config.ts";
-import type { ModelMemberTransition } from "./member-transition.ts";
-import type { Member } from "./member.ts";
-import { expandStep, type TransitionContext } from "./transition-context.ts";
 
 /** Returns the first peer whose snapshot must be reported before the next tick, or null. */
 export function findOverdueSnapshotPeer(

@@ -10,6 +10,16 @@
  * as down or just restarted.
  */
 
+import type { SearchConfig } from "#model/cluster/config.ts";
+import { createInitialEnvironment } from "#model/cluster/environment.ts";
+import { appliesOwnRemoval, stopMember } from "#model/cluster/member-transition.ts";
+import { createMember, setLinkBroken, type Member } from "#model/cluster/member.ts";
+import type { ClusterState } from "#model/cluster/system.ts";
+import { supports } from "#model/cluster/variants/unsupported.ts";
+import {
+  findModule,
+  getVariantModuleTransitions,
+} from "#model/cluster/variants/variant-modules.ts";
 import { asLogIndex, asNodeId, asTerm, noIndex, type NodeId } from "#model/raft/ids.ts";
 import { lastIndex, lastTerm } from "#model/raft/log.ts";
 import {
@@ -28,11 +38,7 @@ import {
   type PersistentState,
 } from "#model/raft/restart.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
-import type { SearchConfig } from "./config.ts";
-import { createInitialEnvironment } from "./environment.ts";
 import { buildLog, createLeaderNode } from "./initial-leader.ts";
-import { appliesOwnRemoval, stopMember } from "./member-transition.ts";
-import { createMember, setLinkBroken, type Member } from "./member.ts";
 import {
   hasUnappliedEntries,
   initialStatesByScenario,
@@ -43,9 +49,6 @@ import {
   type MemberSpec,
   type Scenario,
 } from "./scenarios.ts";
-import type { ClusterState } from "./system.ts";
-import { supports } from "./unsupported.ts";
-import { findModule, getVariantModuleTransitions } from "./variant-modules.ts";
 
 /** All that a scenario says about its members. */
 interface ClusterSpec {

@@ -6,18 +6,18 @@
  * or forward, so with a variant module, proposals and transfers are enabled at every member.
  */
 
+import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
+import type { BudgetKind } from "#model/cluster/environment.ts";
+import { type ModelMemberTransition, extendEffect } from "#model/cluster/member-transition.ts";
+import { knowsLeader, type Member } from "#model/cluster/member.ts";
+import { expandStep, type TransitionContext } from "#model/cluster/transition-context.ts";
+import { guaranteesOf } from "#model/cluster/variants/guarantees.ts";
+import { isRollingRestart } from "#model/cluster/variants/upgrades.ts";
 import { noNode, type NodeId } from "#model/raft/ids.ts";
 import type { ConfChange, NodeState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
-import { edgeLabelFlags } from "./edge-labels.ts";
-import type { BudgetKind } from "./environment.ts";
-import { type ModelMemberTransition, extendEffect } from "./member-transition.ts";
-import { knowsLeader, type Member } from "./member.ts";
 import { findAcceptableChanges, listArbitraryChanges } from "./membership-changes.ts";
 import { createNextReadIndexRequest } from "./reads.ts";
-import { expandStep, type TransitionContext } from "./transition-context.ts";
-import { guaranteesOf } from "./guarantees.ts";
-import { isRollingRestart } from "./upgrades.ts";
 
 /** Tests whether a client may give a member a write. Proofs and samples ask this too. */
 export const mayReceiveWrite = (node: NodeState, rules: RaftRules): boolean =>

@@ -6,9 +6,12 @@
  * be about 3.4. Such a question is refused, and the random searches of those releases keep their members.
  */
 
+import {
+  resolveMemberRules,
+  scenarioHasMembershipChanges,
+} from "#model/cluster/scenarios/scenarios.ts";
+import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
 import { allowsJointChanges } from "#model/raft/rules.ts";
-import { resolveMemberRules, scenarioHasMembershipChanges } from "./scenarios.ts";
-import { resolveSetupRules, type ModelSetup } from "./setup.ts";
 import { findUnsupportedUse, supports } from "./unsupported.ts";
 import { explainLackOfJoint, isReleaseBefore, type RaftVariant } from "./variants.ts";
 

@@ -6,14 +6,14 @@
 
 import { minBy, omit } from "es-toolkit";
 
+import { defaultSearchConfig, overrideSearchConfig } from "#model/cluster/config.ts";
+import { createInitialEnvironment } from "#model/cluster/environment.ts";
+import { createMember, type Member } from "#model/cluster/member.ts";
+import { zeroFaultBudgets, type FaultBudgets } from "#model/cluster/scenarios/budgets.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
+import { listDrawnNodes } from "#model/cluster/timers/open-timeouts.ts";
 import { noIndex, maxIndex } from "#model/raft/ids.ts";
-import { zeroFaultBudgets, type FaultBudgets } from "./budgets.ts";
-import { defaultSearchConfig, overrideSearchConfig } from "./config.ts";
-import { createInitialEnvironment } from "./environment.ts";
-import { createMember, type Member } from "./member.ts";
-import type { ModelSetup } from "./setup.ts";
-import type { ClusterTransitionSystem } from "./system.ts";
-import { listDrawnNodes } from "./open-timeouts.ts";
 
 /** Returns the model after faults have stopped, in which only the given requests can still occur. */
 export const withoutFaults = (

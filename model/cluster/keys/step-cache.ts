@@ -2,25 +2,25 @@
 
 import { cartesianProduct, range } from "es-toolkit";
 
-import { extractRaftStepEffects, type RaftStepEffects } from "./member-transition.ts";
-import type { StateInterners } from "./interning.ts";
-import {
-  withTimeoutDraws,
-  type TimeoutDraws,
-  type InputWithoutTimeoutDraws,
-  type RaftStepResult,
-} from "#model/raft/inputs.ts";
-import type { RaftRules } from "#model/raft/rules.ts";
-import type { NodeState } from "#model/raft/node.ts";
-import { stepNodeUnfrozen } from "#model/raft/step.ts";
+import { extractRaftStepEffects, type RaftStepEffects } from "#model/cluster/member-transition.ts";
 import {
   getVariantModuleTransitions,
   filterTickOutcomesByTimeoutExpiry,
   computeElectionStartProbability,
   type BranchOptions,
   type TimeoutDrawOutcome,
-} from "./variant-modules.ts";
+} from "#model/cluster/variants/variant-modules.ts";
+import {
+  withTimeoutDraws,
+  type TimeoutDraws,
+  type InputWithoutTimeoutDraws,
+  type RaftStepResult,
+} from "#model/raft/inputs.ts";
+import type { NodeState } from "#model/raft/node.ts";
+import type { RaftRules } from "#model/raft/rules.ts";
+import { stepNodeUnfrozen } from "#model/raft/step.ts";
 import { copyWith } from "#model/raft/update.ts";
+import type { StateInterners } from "./interning.ts";
 
 /** The result of a step for one choice of random election timeouts. */
 export interface StepOutcomeWithProbability extends TimeoutDrawOutcome {

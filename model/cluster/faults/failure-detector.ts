@@ -18,18 +18,18 @@
 
 import { isEqual, sortBy } from "es-toolkit";
 
-import type { NodeId } from "#model/raft/ids.ts";
-import type { GuardResult } from "#model/system/transition-system.ts";
-import { edgeLabelFlags } from "./edge-labels.ts";
+import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
 import {
   detectorFactKey,
   stoppedClock,
   type ClusterEnvironment,
   type DetectorFact,
   type SharedEffect,
-} from "./environment.ts";
-import { isLinkUp, type Member } from "./member.ts";
-import type { ClusterTransitionSystem } from "./system.ts";
+} from "#model/cluster/environment.ts";
+import { isLinkUp, type Member } from "#model/cluster/member.ts";
+import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
+import type { NodeId } from "#model/raft/ids.ts";
+import type { GuardResult } from "#model/system/transition-system.ts";
 
 /** A notice that would have an effect at a member. */
 export interface Notice {
