@@ -12,7 +12,7 @@ import { findLoadedModule } from "#checker/core/variant-steps/loaded-module.ts";
 import { Random } from "#checker/methods/random.ts";
 import { drawStart } from "#checker/methods/sampling/starts.ts";
 import { buildModel } from "#checker/options/setup.ts";
-import { isStartAllowed } from "#checker/variants/design.ts";
+import { isStartAllowed } from "#checker/variants/declarations/design.ts";
 import {
   initialStatesByScenario,
   listScenarioMembers,

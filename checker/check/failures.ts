@@ -2,8 +2,8 @@
 
 import { LimitReachedError } from "#checker/core/explore/limits.ts";
 import { UnsupportedModuleError } from "#checker/core/variant-steps/step-call.ts";
-import { NoStartError } from "#checker/variants/design.ts";
-import { describeUserError } from "#checker/variants/stack-frames.ts";
+import { NoStartError } from "#checker/variants/declarations/design.ts";
+import { describeUserError } from "#checker/variants/loading/stack-frames.ts";
 import { afterCrash, afterError, afterLimit, afterRefusal } from "./decide-verdict.ts";
 import type { Decision, Result } from "./result.ts";
 

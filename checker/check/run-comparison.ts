@@ -7,7 +7,7 @@ import { noPanicInvariant } from "#checker/core/properties/invariants.ts";
 import { baseComparison } from "#checker/core/properties/properties.ts";
 import { compareWithBase } from "#checker/methods/comparison/compare.ts";
 import type { AgainstBaseScope } from "#checker/methods/scopes.ts";
-import { runWithoutCoverage } from "#checker/variants/coverage.ts";
+import { runWithoutCoverage } from "#checker/variants/coverage/coverage.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { listBounds, withSizes } from "./bounds.ts";
 import { describeDifference } from "./report/comparison.ts";

@@ -5,7 +5,7 @@ import { eventuallyStableLeader } from "#checker/core/properties/progress-proper
 import { isWorstCase, submitsWrite, type Property } from "#checker/core/properties/properties.ts";
 import { isSampledScope } from "#checker/methods/scopes.ts";
 import { matchesName } from "#checker/options/property-files.ts";
-import { isStartAllowed } from "#checker/variants/design.ts";
+import { isStartAllowed } from "#checker/variants/declarations/design.ts";
 import { hasPowerLosses } from "#model/cluster/scenarios/scenarios.ts";
 import { findTimingConflict } from "#model/cluster/timers/timing.ts";
 import { describeLack, findUnsupportedUse } from "#model/cluster/variants/unsupported.ts";

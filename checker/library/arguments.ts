@@ -2,20 +2,20 @@
 
 import { isFunction, mapValues } from "es-toolkit";
 
-import { parseDurationMs } from "#traces/util/duration.ts";
-import { hasFields } from "#traces/util/json-diff.ts";
-import { readFields } from "#traces/util/plain-data.ts";
-import type { VariantFile } from "#traces/format/input-files.ts";
+import { createOptionsValidator } from "#checker/options/options-validator.ts";
 import {
   modelOptionSchemas,
   nameOrDocumentSchema,
   type ModelOptions,
 } from "#checker/options/schema.ts";
-import { parseVariantDocument } from "#checker/options/variant-files.ts";
 import { resolveVariant } from "#checker/options/setup.ts";
-import { createOptionsValidator } from "#checker/options/options-validator.ts";
-import { loadVariantModuleObject } from "#checker/variants/load.ts";
+import { parseVariantDocument } from "#checker/options/variant-files.ts";
+import { loadVariantModuleObject } from "#checker/variants/loading/load.ts";
 import type { VariantModule } from "#checker/variants/types.ts";
+import type { VariantFile } from "#traces/format/input-files.ts";
+import { parseDurationMs } from "#traces/util/duration.ts";
+import { hasFields } from "#traces/util/json-diff.ts";
+import { readFields } from "#traces/util/plain-data.ts";
 
 /** The model to check: protocol rules, initial state, network, faults and bounds. */
 export interface ModelConfig extends ModelOptions {

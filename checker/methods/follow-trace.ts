@@ -11,7 +11,7 @@ import { sortBy, union } from "es-toolkit";
 import { createReplayModel } from "#checker/core/confirm.ts";
 import { readSetup } from "#checker/core/exhaustive/traces/concrete-steps.ts";
 import type { Property } from "#checker/core/properties/properties.ts";
-import { ensureVariantModuleLoaded } from "#checker/variants/load.ts";
+import { ensureVariantModuleLoaded } from "#checker/variants/loading/load.ts";
 import type { ClusterAction } from "#model/cluster/actions.ts";
 import { Path, type ClusterStep } from "#model/cluster/path.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";

@@ -6,7 +6,7 @@
 import type { MethodRun } from "#checker/core/findings/method.ts";
 import { runsModule, type RaftVariant } from "#model/cluster/variants/variants.ts";
 
-/** See variants/normalization-audit.ts and proofs/any-network/simulation-audit.ts. */
+/** See variants/step/normalization-audit.ts and proofs/any-network/simulation-audit.ts. */
 export const comparesOnly =
   "the module only compares terms and indexes, and never depends on their size";
 /** See proofs/untimed/module.ts. The proof on any network forgets timers and IDs too, and what a leader has in flight. */

@@ -2,8 +2,8 @@
 
 import { isEqual } from "es-toolkit";
 
-import { joinRules } from "#checker/variants/join-variants.ts";
-import { loadVariant } from "#checker/variants/load.ts";
+import { joinRules } from "#checker/variants/loading/join-variants.ts";
+import { loadVariant } from "#checker/variants/loading/load.ts";
 import { versionField } from "#model/cluster/variants/upgrades.ts";
 import { findModule } from "#model/cluster/variants/variant-modules.ts";
 import type { RaftVariant, Release } from "#model/cluster/variants/variants.ts";

@@ -15,15 +15,15 @@ import {
   type Property,
 } from "#checker/core/properties/properties.ts";
 import { adaptUserProperty, type UserProperty } from "#checker/core/properties/user-property.ts";
-import { compileModule, isModulePath } from "#checker/variants/compile.ts";
+import { compileModule, isModulePath } from "#checker/variants/loading/compile.ts";
 import {
   findPropertyProblem,
   listExportedInvariants,
   listUnusedProperties,
   propertyFields,
-} from "#checker/variants/property-fields.ts";
-import { evaluateModule, type EvaluatedModule } from "#checker/variants/evaluate.ts";
-import { findMistakeInFunctions } from "#checker/variants/lint.ts";
+} from "#checker/variants/declarations/property-fields.ts";
+import { evaluateModule, type EvaluatedModule } from "#checker/variants/loading/evaluate.ts";
+import { findMistakeInFunctions } from "#checker/variants/lint/lint.ts";
 import { findMisplacedField, omitHelpers, toPlainData } from "#traces/util/plain-data.ts";
 import { formatUnknownNameError } from "#traces/util/suggest.ts";
 import { loadUserFile, UsageError } from "#traces/util/usage-error.ts";

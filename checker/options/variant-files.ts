@@ -3,14 +3,14 @@
  *
  *     { "extends": "etcd-3.4", "rules": { "preVote": true } }
  *
- * Variants that are written in code are loaded by checker/variants/load.ts.
+ * Variants that are written in code are loaded by checker/variants/loading/load.ts.
  */
 
 import { basename } from "node:path";
 
 import { attempt } from "es-toolkit";
 
-import { loadVariant, toVariantName } from "#checker/variants/load.ts";
+import { loadVariant, toVariantName } from "#checker/variants/loading/load.ts";
 import { mutantVariants } from "#checker/variants/mutants.ts";
 import { findReleaseVariant, latestKnownPatchVersions } from "#model/cluster/variants/releases.ts";
 import { etcdVariants, type RaftVariant } from "#model/cluster/variants/variants.ts";

@@ -5,7 +5,7 @@ import { expect } from "vitest";
 
 import { resolveVariant } from "#checker/options/setup.ts";
 import { ignore, send, update } from "#checker/variants/helpers.ts";
-import { loadVariantModuleObject } from "#checker/variants/load.ts";
+import { loadVariantModuleObject } from "#checker/variants/loading/load.ts";
 import type { VariantModule } from "#checker/variants/types.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";

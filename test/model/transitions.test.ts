@@ -7,15 +7,15 @@ import { uniq } from "es-toolkit";
 import { describe, expect, test } from "vitest";
 
 import { findBuiltInVariant } from "#checker/options/variant-files.ts";
-import { loadVariantModuleObject } from "#checker/variants/load.ts";
+import { loadVariantModuleObject } from "#checker/variants/loading/load.ts";
 import type { VariantModule } from "#checker/variants/types.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import type { SearchConfigOverrides } from "#model/cluster/config.ts";
 import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
 import type { ModelMemberTransition } from "#model/cluster/member-transition.ts";
 import { createMember, untilResumed, type Member } from "#model/cluster/member.ts";
-import type { NodeState } from "#model/raft/node.ts";
 import { messageTypes } from "#model/raft/message.ts";
+import type { NodeState } from "#model/raft/node.ts";
 import type { VersionRules } from "#model/raft/rules.ts";
 import {
   buildFixtureSetup,

@@ -2,8 +2,6 @@
 
 import { groupBy, isString } from "es-toolkit";
 
-import { findProperties, parseUserProperty } from "#checker/options/property-files.ts";
-import { buildModel } from "#checker/options/setup.ts";
 import { checkModel } from "#checker/core/check-model.ts";
 import { invariantSearch } from "#checker/core/exhaustive/invariants/invariant-search.ts";
 import { defineProgressSearch } from "#checker/core/exhaustive/progress/progress-search.ts";
@@ -15,7 +13,9 @@ import { describeReason } from "#checker/core/findings/reasons.ts";
 import type { UserProperty } from "#checker/core/properties/user-property.ts";
 import { listAllInvariants } from "#checker/core/variant-steps/loaded-module.ts";
 import { toVariant, type ModelConfig } from "#checker/library/arguments.ts";
-import { ensureVariantModuleLoaded } from "#checker/variants/load.ts";
+import { findProperties, parseUserProperty } from "#checker/options/property-files.ts";
+import { buildModel } from "#checker/options/setup.ts";
+import { ensureVariantModuleLoaded } from "#checker/variants/loading/load.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { Trace } from "#traces/format/documents.ts";
 

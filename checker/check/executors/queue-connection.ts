@@ -11,7 +11,7 @@ import type * as BullMQ from "bullmq";
 import type { Redis } from "ioredis";
 
 import type { Task } from "#checker/check/task.ts";
-import { hashSourceTexts } from "#checker/variants/compile.ts";
+import { hashSourceTexts } from "#checker/variants/loading/compile.ts";
 import { hasUserModule } from "#checker/variants/mutants.ts";
 import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import { toPlainLine } from "#traces/util/format.ts";

@@ -4,9 +4,9 @@ import { basename, dirname, join } from "node:path";
 
 import type { Command } from "commander";
 
+import { findModuleScript } from "#checker/variants/loading/load.ts";
 import { saveReportFiles } from "#traces/format/write.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import { findModuleScript } from "#checker/variants/load.ts";
 import { saveExport } from "./export.ts";
 import { createIntegerParser, type CommandContext } from "./options.ts";
 import { loadNamedVariant } from "./trace-input.ts";

@@ -7,7 +7,7 @@ import { connectToRedis } from "#checker/check/executors/queue-connection.ts";
 import { serveQueue } from "#checker/check/executors/queue-worker.ts";
 import { runInterruptibly } from "#checker/cli/interrupt.ts";
 import { resolveVariant } from "#checker/options/setup.ts";
-import { isModulePath } from "#checker/variants/compile.ts";
+import { isModulePath } from "#checker/variants/loading/compile.ts";
 import { hasUserModule } from "#checker/variants/mutants.ts";
 import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import { UsageError } from "#traces/util/usage-error.ts";

@@ -4,7 +4,7 @@ import { compact } from "es-toolkit";
 
 import { describeRenaming, findProperty } from "#checker/core/properties/properties.ts";
 import { findBuiltInVariant } from "#checker/options/variant-files.ts";
-import { joinRules } from "#checker/variants/join-variants.ts";
+import { joinRules } from "#checker/variants/loading/join-variants.ts";
 import { hasUserModule, mutantVariants } from "#checker/variants/mutants.ts";
 import { findReservedScenario } from "#model/cluster/scenarios/scenarios.ts";
 import type { Trace } from "#traces/format/documents.ts";

@@ -10,7 +10,7 @@ import { attempt, meanBy, sortBy } from "es-toolkit";
 
 import type { Limits } from "#checker/core/explore/limits.ts";
 import type { AgainstBaseScope } from "#checker/methods/scopes.ts";
-import { isStartAllowed, NoStartError } from "#checker/variants/design.ts";
+import { isStartAllowed, NoStartError } from "#checker/variants/declarations/design.ts";
 import { defaultMemberIdentities } from "#model/cluster/scenarios/scenarios.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import { modelsMembership } from "#model/cluster/variants/borrowed-rules.ts";

@@ -7,7 +7,7 @@
 
 import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
 import type { VariantSteps } from "#checker/core/variant-steps/step-call.ts";
-import { getCurrentCoverage } from "#checker/variants/coverage.ts";
+import { getCurrentCoverage } from "#checker/variants/coverage/coverage.ts";
 import type { Nemesis } from "./nemesis/nemesis.ts";
 import { ScheduleRunner } from "./runner.ts";
 

@@ -4,7 +4,7 @@
  */
 
 import type { Random } from "#checker/methods/random.ts";
-import { isStartAllowed, NoStartError } from "#checker/variants/design.ts";
+import { isStartAllowed, NoStartError } from "#checker/variants/declarations/design.ts";
 import type { ScheduleRunner } from "./runner.ts";
 import type { ScheduleStart } from "./schedule.ts";
 

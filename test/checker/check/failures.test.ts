@@ -8,7 +8,7 @@ import { afterThrow, rethrowCrash } from "#checker/check/failures.ts";
 import { leaveOpen } from "#checker/check/task.ts";
 import { LimitReachedError } from "#checker/core/explore/limits.ts";
 import { UnsupportedModuleError } from "#checker/core/variant-steps/step-call.ts";
-import { NoStartError } from "#checker/variants/design.ts";
+import { NoStartError } from "#checker/variants/declarations/design.ts";
 import { buildResult, buildTask } from "#test/support/results.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 

@@ -12,8 +12,8 @@ import { summarizeResult } from "#checker/check/report/json.ts";
 import type { Result } from "#checker/check/result.ts";
 import { runTask } from "#checker/check/run-task.ts";
 import type { Task } from "#checker/check/task.ts";
-import { invariantSearch } from "#checker/core/exhaustive/invariants/invariant-search.ts";
 import * as confirm from "#checker/core/confirm.ts";
+import { invariantSearch } from "#checker/core/exhaustive/invariants/invariant-search.ts";
 import * as askedSettings from "#checker/core/exhaustive/traces/asked-settings.ts";
 import { LimitReachedError, Limits } from "#checker/core/explore/limits.ts";
 import type { Finding } from "#checker/core/findings/finding.ts";
@@ -21,7 +21,7 @@ import { ProofFailure, type Method, type MethodOutcome } from "#checker/core/fin
 import { safetyProperties } from "#checker/core/properties/properties.ts";
 import { UnsupportedModuleError } from "#checker/core/variant-steps/step-call.ts";
 import { loadProperties } from "#checker/options/property-files.ts";
-import { NoStartError } from "#checker/variants/design.ts";
+import { NoStartError } from "#checker/variants/declarations/design.ts";
 import { defineModule } from "#test/checker/check/support.ts";
 import { buildFixtureSetup } from "#test/support/builders.ts";
 import {

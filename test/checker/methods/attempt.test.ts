@@ -8,7 +8,7 @@ import { attemptRecovery } from "#checker/methods/recovery/attempt.ts";
 import { RandomRun } from "#checker/methods/recovery/random-run.ts";
 import { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
 import { resolveModelOptions } from "#checker/options/setup.ts";
-import { loadVariantSteps } from "#checker/variants/load.ts";
+import { loadVariantSteps } from "#checker/variants/loading/load.ts";
 import { asNodeId } from "#model/raft/ids.ts";
 import { writeModule } from "#test/checker/variants/modules.support.ts";
 

@@ -5,9 +5,9 @@ import { join } from "node:path";
 
 import { expect, test } from "vitest";
 
-import { compileModule } from "#checker/variants/compile.ts";
-import { evaluateModule } from "#checker/variants/evaluate.ts";
-import { recordCoverage } from "#checker/variants/coverage.ts";
+import { recordCoverage } from "#checker/variants/coverage/coverage.ts";
+import { compileModule } from "#checker/variants/loading/compile.ts";
+import { evaluateModule } from "#checker/variants/loading/evaluate.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 
 const once = "export const variant = build({ on: true, off: false });";

@@ -10,7 +10,7 @@ import { untimedFeatures } from "#checker/methods/proofs/untimed/model.ts";
 import { campaignsBeforeApplying } from "#checker/methods/sampling/known-bugs.ts";
 import { buildRollout } from "#checker/options/build-rollout.ts";
 import { buildModel } from "#checker/options/setup.ts";
-import { loadVariantSteps } from "#checker/variants/load.ts";
+import { loadVariantSteps } from "#checker/variants/loading/load.ts";
 import type { VariantModule } from "#checker/variants/types.ts";
 import { listUncoveredFeatures } from "#model/cluster/features.ts";
 import { startPath } from "#model/cluster/path.ts";

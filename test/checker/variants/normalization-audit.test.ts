@@ -1,13 +1,13 @@
 import { describe, expect, test } from "vitest";
 
 import { TermNormalizationError } from "#checker/core/variant-steps/step-call.ts";
-import { denormalizeCall, listCallNumbers } from "#checker/variants/denormalize.ts";
+import { denormalizeCall, listCallNumbers } from "#checker/variants/step/denormalize.ts";
 import {
   auditTermNormalization,
   type AuditOptions,
-} from "#checker/variants/normalization-audit.ts";
-import { findTermAndIndexConstants } from "#checker/variants/source-constants.ts";
-import { chooseTrialValues } from "#checker/variants/trial-values.ts";
+} from "#checker/variants/step/normalization-audit.ts";
+import { findTermAndIndexConstants } from "#checker/variants/step/source-constants.ts";
+import { chooseTrialValues } from "#checker/variants/step/trial-values.ts";
 import type { RaftStepResult } from "#model/raft/inputs.ts";
 import { lastIndex } from "#model/raft/log.ts";
 import type { NodeState } from "#model/raft/node.ts";

@@ -8,7 +8,7 @@ import { toVariant } from "#checker/library/arguments.ts";
 import { Random } from "#checker/methods/random.ts";
 import type { ModelOptions } from "#checker/options/schema.ts";
 import { buildModel } from "#checker/options/setup.ts";
-import { passingByRule, ruleDefinitions } from "#checker/variants/known-rules.ts";
+import { passingByRule, ruleDefinitions } from "#checker/variants/step/known-rules.ts";
 import type { VariantModule } from "#checker/variants/types.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import { listEnabledSteps } from "#model/cluster/path.ts";

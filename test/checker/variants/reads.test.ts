@@ -7,7 +7,7 @@ import { attemptRecovery } from "#checker/methods/recovery/attempt.ts";
 import { RandomRun } from "#checker/methods/recovery/random-run.ts";
 import { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
 import { resolveModelOptions } from "#checker/options/setup.ts";
-import { loadVariantSteps } from "#checker/variants/load.ts";
+import { loadVariantSteps } from "#checker/variants/loading/load.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import type { Member } from "#model/cluster/member.ts";
 import { advanceReadLoop } from "#model/cluster/requests/reads.ts";

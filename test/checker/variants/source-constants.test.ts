@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 
-import { findTermAndIndexConstants } from "#checker/variants/source-constants.ts";
+import { findTermAndIndexConstants } from "#checker/variants/step/source-constants.ts";
 
 test.for([
   "log(`see http://wiki`); return node.term === 70;",

@@ -2,8 +2,8 @@
 
 import { expect, test } from "vitest";
 
-import { compileModule } from "#checker/variants/compile.ts";
-import { evaluateModule } from "#checker/variants/evaluate.ts";
+import { compileModule } from "#checker/variants/loading/compile.ts";
+import { evaluateModule } from "#checker/variants/loading/evaluate.ts";
 import { writeFile } from "./modules.support.ts";
 
 const arrow = `const helper = (x) => x.a && x.b;`;

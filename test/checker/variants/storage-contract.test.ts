@@ -4,9 +4,9 @@ import { attempt } from "es-toolkit";
 import { expect, test } from "vitest";
 
 import type { VariantModule } from "#checker/api.ts";
+import { withStorage } from "#checker/variants/declarations/storage.ts";
+import { HelperCallError } from "#checker/variants/step/helper-calls.ts";
 import { check } from "#test/support/api.ts";
-import { HelperCallError } from "#checker/variants/helper-calls.ts";
-import { withStorage } from "#checker/variants/storage.ts";
 import { buildNode, buildRules } from "#test/support/builders.ts";
 import { specify } from "#test/support/specify.ts";
 

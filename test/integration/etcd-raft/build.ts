@@ -19,7 +19,7 @@ import { dirname, join, resolve } from "node:path";
 
 import { compact, mapValues } from "es-toolkit";
 
-import { hashSourceTexts } from "#checker/variants/compile.ts";
+import { hashSourceTexts } from "#checker/variants/loading/compile.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 
 /** The import path that the driver uses. The copy of a library with another path gets this one. */

@@ -20,7 +20,7 @@ import { Nemesis } from "#checker/methods/sampling/nemesis/nemesis.ts";
 import { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
 import { drawStart } from "#checker/methods/sampling/starts.ts";
 import { buildModel } from "#checker/options/setup.ts";
-import { loadVariantSteps } from "#checker/variants/load.ts";
+import { loadVariantSteps } from "#checker/variants/loading/load.ts";
 import type { ClusterAction } from "#model/cluster/actions.ts";
 import { createMember, type Member } from "#model/cluster/member.ts";
 import type { ClusterStep, Path } from "#model/cluster/path.ts";

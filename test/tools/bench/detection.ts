@@ -22,7 +22,7 @@ import { isViolation, sortResults, type Result } from "#checker/check/result.ts"
 import { runCheck } from "#checker/check/run-plan.ts";
 import { leaveOpen, type Executor, type Task } from "#checker/check/task.ts";
 import { resolveVariant } from "#checker/options/setup.ts";
-import { isModulePath } from "#checker/variants/compile.ts";
+import { isModulePath } from "#checker/variants/loading/compile.ts";
 import { mutantVariants } from "#checker/variants/mutants.ts";
 import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import { repositoryRoot } from "#test/support/repository.ts";

@@ -12,7 +12,7 @@ import { range } from "es-toolkit";
 import { LimitReachedError, type Limits } from "#checker/core/explore/limits.ts";
 import { VariantModuleContractError } from "#checker/core/variant-steps/step-call.ts";
 import type { SamplingOptions } from "#checker/methods/sampling/starts.ts";
-import { isStartAllowed } from "#checker/variants/design.ts";
+import { isStartAllowed } from "#checker/variants/declarations/design.ts";
 import type { Scenario } from "#model/cluster/scenarios/scenarios.ts";
 import {
   listSteps,

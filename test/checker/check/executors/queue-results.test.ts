@@ -4,6 +4,7 @@ import { attempt, once } from "es-toolkit";
 import { expect, test, vi } from "vitest";
 
 import { listBounds } from "#checker/check/bounds.ts";
+import { afterError, afterLimit } from "#checker/check/decide-verdict.ts";
 import { nameJob } from "#checker/check/executors/queue-connection.ts";
 import {
   isReusable,
@@ -13,12 +14,11 @@ import {
 import type { Result } from "#checker/check/result.ts";
 import { runTask } from "#checker/check/run-task.ts";
 import { leaveOpen } from "#checker/check/task.ts";
-import { afterError, afterLimit } from "#checker/check/decide-verdict.ts";
 import * as confirm from "#checker/core/confirm.ts";
 import * as askedSettings from "#checker/core/exhaustive/traces/asked-settings.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import { noPanicInvariant } from "#checker/core/properties/invariants.ts";
-import * as design from "#checker/variants/design.ts";
+import * as design from "#checker/variants/declarations/design.ts";
 import { simulated } from "#test/checker/check/report/rows.ts";
 import { writeFile, writeModule } from "#test/checker/variants/modules.support.ts";
 import { buildTrace } from "#test/support/findings.ts";

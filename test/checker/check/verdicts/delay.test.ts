@@ -4,7 +4,7 @@ import { expect } from "vitest";
 
 import { check, ignore, isMessage } from "#checker/api.ts";
 import { resolveVariant } from "#checker/options/setup.ts";
-import { loadVariantModuleObject } from "#checker/variants/load.ts";
+import { loadVariantModuleObject } from "#checker/variants/loading/load.ts";
 import { planFor, runPlan } from "#test/support/plan.ts";
 import { extendedTest, slowTest } from "#test/support/suite.ts";
 

@@ -8,7 +8,7 @@ import type { CheckOptions } from "#checker/check/check-options.ts";
 import { Random } from "#checker/methods/random.ts";
 import { walkRandomly } from "#checker/methods/sampling/walks.ts";
 import { resolveModelOptions } from "#checker/options/setup.ts";
-import { loadVariantSteps } from "#checker/variants/load.ts";
+import { loadVariantSteps } from "#checker/variants/loading/load.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import { startPath } from "#model/cluster/path.ts";
 import { builtInScenarios } from "#model/cluster/scenarios/scenarios.ts";

@@ -15,7 +15,7 @@ import { createQuestion, listQuestions } from "#checker/check/question.ts";
 import { stateAnswer } from "#checker/check/report/answer.ts";
 import { listDetails } from "#checker/check/report/remarks.ts";
 import { toVariant } from "#checker/library/arguments.ts";
-import { isStartAllowed } from "#checker/variants/design.ts";
+import { isStartAllowed } from "#checker/variants/declarations/design.ts";
 import { buildRow, passing, searched, skipped } from "#test/checker/check/report/rows.ts";
 import { defineChange, defineModule, searchPart } from "#test/checker/check/support.ts";
 import { findCase } from "#test/support/corpus.ts";

@@ -3,11 +3,11 @@
 import { expect, test } from "vitest";
 
 import type { ModelOptions, VariantModule } from "#checker/api.ts";
-import { resolveVariant } from "#checker/options/setup.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import { listReasons } from "#checker/core/findings/finding.ts";
 import { termByTermProof } from "#checker/methods/proofs/any-network/term-by-term-proof.ts";
-import { loadVariantModuleObject } from "#checker/variants/load.ts";
+import { resolveVariant } from "#checker/options/setup.ts";
+import { loadVariantModuleObject } from "#checker/variants/loading/load.ts";
 import { writeFile } from "#test/checker/variants/modules.support.ts";
 import { check } from "#test/support/api.ts";
 import { findCase } from "#test/support/corpus.ts";

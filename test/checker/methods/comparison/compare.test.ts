@@ -23,7 +23,7 @@ import { maxWaitInTimeouts } from "#checker/methods/comparison/measure.ts";
 import { recordRun } from "#checker/methods/comparison/record-run.ts";
 import { tally, type Pair } from "#checker/methods/comparison/tally.ts";
 import { resolveVariant } from "#checker/options/setup.ts";
-import { loadVariantModuleObject } from "#checker/variants/load.ts";
+import { loadVariantModuleObject } from "#checker/variants/loading/load.ts";
 import { resolveSetupRules } from "#model/cluster/setup.ts";
 import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import { findCase } from "#test/support/corpus.ts";

@@ -19,7 +19,7 @@ import type { ModelOptions } from "#checker/options/schema.ts";
 import { buildModel } from "#checker/options/setup.ts";
 import { findBuiltInVariant } from "#checker/options/variant-files.ts";
 import { isMessage, lastEntry, update } from "#checker/variants/helpers.ts";
-import { loadVariantModuleObject } from "#checker/variants/load.ts";
+import { loadVariantModuleObject } from "#checker/variants/loading/load.ts";
 import { mutantVariants } from "#checker/variants/mutants.ts";
 import type { VariantModule } from "#checker/variants/types.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";

@@ -3,7 +3,11 @@
 import type { CallExpression, Node } from "acorn";
 import { simple } from "acorn-walk";
 
-import { describeHelperCall, helperParameters, type HelperName } from "./helper-calls.ts";
+import {
+  describeHelperCall,
+  helperParameters,
+  type HelperName,
+} from "#checker/variants/step/helper-calls.ts";
 import type { Mistake, ParsedCode } from "./syntax.ts";
 
 export function listCallMistakes(code: ParsedCode): Mistake[] {

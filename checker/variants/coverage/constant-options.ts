@@ -15,7 +15,7 @@
 import type { AnyNode, IfStatement, Node, Program, SwitchStatement } from "acorn";
 import { ancestor, full } from "acorn-walk";
 
-import { isWithin, listsExports } from "./syntax.ts";
+import { isWithin, listsExports } from "#checker/variants/lint/syntax.ts";
 
 /** Code that the module's options may switch off. */
 export interface OptionalCode {

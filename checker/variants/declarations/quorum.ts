@@ -8,11 +8,6 @@
 
 import { maxBy, range } from "es-toolkit";
 
-import type { Member } from "#model/cluster/member.ts";
-import { noNode } from "#model/raft/ids.ts";
-import type { QuorumPurpose, QuorumRule } from "#model/raft/rules.ts";
-import { maxClusterSize } from "#traces/format/model-schema.ts";
-import { formatValueForError } from "#traces/format/schema-errors.ts";
 import { findMissingEntry } from "#checker/core/properties/invariants.ts";
 import { lastEntryOf } from "#checker/core/properties/leaders.ts";
 import {
@@ -20,10 +15,15 @@ import {
   includesQuorum,
   viewMembership,
 } from "#checker/core/properties/membership.ts";
-import { freeze } from "#traces/util/freeze.ts";
 import { runWithoutClocksOrRandomness } from "#checker/core/properties/purity.ts";
-import { formatThrownValue } from "./evaluate.ts";
-import { runWithoutCoverage } from "./coverage.ts";
+import { runWithoutCoverage } from "#checker/variants/coverage/coverage.ts";
+import { formatThrownValue } from "#checker/variants/loading/evaluate.ts";
+import type { Member } from "#model/cluster/member.ts";
+import { noNode } from "#model/raft/ids.ts";
+import type { QuorumPurpose, QuorumRule } from "#model/raft/rules.ts";
+import { maxClusterSize } from "#traces/format/model-schema.ts";
+import { formatValueForError } from "#traces/format/schema-errors.ts";
+import { freeze } from "#traces/util/freeze.ts";
 
 type Query = Parameters<QuorumRule>[0];
 

@@ -13,6 +13,17 @@ import type {
   ConcreteTimeoutStepFunction,
   InputWithChosenTimeouts,
 } from "#checker/core/variant-steps/step-call.ts";
+import { withStorage } from "#checker/variants/declarations/storage.ts";
+import { update } from "#checker/variants/helpers.ts";
+import { findMutantStep, mutantVariants } from "#checker/variants/mutants.ts";
+import { refuseCall, runningModule } from "#checker/variants/step/helper-calls.ts";
+import { assertChangeableRules } from "#checker/variants/step/known-rules.ts";
+import type {
+  CompleteModule,
+  ModuleDeclarations,
+  ModuleStep,
+  VariantModule,
+} from "#checker/variants/types.ts";
 import { clearedVolatileState } from "#model/cluster/member-transition.ts";
 import { supports } from "#model/cluster/variants/unsupported.ts";
 import { memoizeByObject } from "#model/memoize.ts";
@@ -20,12 +31,6 @@ import type { RaftStepResult } from "#model/raft/inputs.ts";
 import type { NodeState, VariantModuleState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import { freeze } from "#traces/util/freeze.ts";
-import { refuseCall, runningModule } from "./helper-calls.ts";
-import { update } from "./helpers.ts";
-import { assertChangeableRules } from "./known-rules.ts";
-import { findMutantStep, mutantVariants } from "./mutants.ts";
-import { withStorage } from "./storage.ts";
-import type { CompleteModule, ModuleDeclarations, ModuleStep, VariantModule } from "./types.ts";
 
 export function completeModule(module: VariantModule<unknown>): CompleteModule {
   // Each wrapper surrounds those above it. So a call of `base` passes through them from top to bottom.

@@ -21,13 +21,13 @@ import {
   listModuleInvariants,
 } from "#checker/core/variant-steps/loaded-module.ts";
 import { UnsupportedModuleError } from "#checker/core/variant-steps/step-call.ts";
+import { runWithoutCoverage } from "#checker/variants/coverage/coverage.ts";
+import type { ModuleCode } from "#checker/variants/step/contract.ts";
 import { createInitialState } from "#model/cluster/scenarios/initial-state.ts";
 import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { freeze } from "#traces/util/freeze.ts";
-import type { ModuleCode } from "./contract.ts";
-import { runWithoutCoverage } from "./coverage.ts";
 import { electsWithoutMajority, presumesMajorities } from "./quorum.ts";
 
 /** Wraps a module's invariants and `allowsStart` in the guards for a user's code. */

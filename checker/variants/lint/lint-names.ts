@@ -10,9 +10,9 @@
 import type { AnyNode, AssignmentProperty, CallExpression, Literal, Property } from "acorn";
 import { simple } from "acorn-walk";
 
+import { builtInInputKinds } from "#checker/variants/declarations/declarations.ts";
 import { messageTypes } from "#model/raft/message.ts";
 import type { Role } from "#model/raft/node.ts";
-import { builtInInputKinds } from "./declarations.ts";
 import { findCalledHelper } from "./lint-calls.ts";
 import type { Mistake, ParsedCode } from "./syntax.ts";
 

@@ -19,6 +19,12 @@ import {
   groupStepResultsIgnoringTimeout,
   listOutcomes,
 } from "#checker/core/variant-steps/timeouts.ts";
+import {
+  addCoverage,
+  recordCoverage,
+  runWithoutCoverage,
+} from "#checker/variants/coverage/coverage.ts";
+import type { FirstTimeoutGuard } from "#checker/variants/lint/own-timeouts.ts";
 import { nodeStateKey } from "#model/cluster/keys/state-keys.ts";
 import type {
   VariantModuleTransitions,
@@ -26,9 +32,7 @@ import type {
   BranchOptions,
 } from "#model/cluster/variants/variant-modules.ts";
 import { createNumbering, memoizeByObject } from "#model/memoize.ts";
-import { addCoverage, recordCoverage, runWithoutCoverage } from "./coverage.ts";
 import { auditTermNormalization, type AuditedModule } from "./normalization-audit.ts";
-import type { FirstTimeoutGuard } from "./own-timeouts.ts";
 import { isRaftEventFormattable } from "./result-schema.ts";
 
 /**

@@ -9,11 +9,11 @@
 
 import { isPlainObject } from "es-toolkit";
 
+import { HelperCallError } from "#checker/variants/step/helper-calls.ts";
+import type { ModuleDeclarations, ModuleStep } from "#checker/variants/types.ts";
 import { applyStall, syncPoints, withoutDisk, type Storage } from "#model/raft/disk.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import { copyNode, copyWith } from "#model/raft/update.ts";
-import { HelperCallError } from "./helper-calls.ts";
-import type { ModuleDeclarations, ModuleStep } from "./types.ts";
 
 /** Lets a stalled disk act on a module's step as a whole, and not on each of its calls of `base`. */
 export function withStorage(

@@ -10,7 +10,7 @@
 import type { AnyNode, Node, ObjectExpression, Program } from "acorn";
 import { full } from "acorn-walk";
 
-import { hasKey } from "./syntax.ts";
+import { hasKey } from "#checker/variants/lint/syntax.ts";
 
 export function listAssertionCode(program: Program): Node[] {
   const found: Node[] = [];

@@ -20,6 +20,14 @@ import {
   type ConcreteTimeoutStepFunction as Step,
   type InputWithChosenTimeouts as Input,
 } from "#checker/core/variant-steps/step-call.ts";
+import { runWithoutCoverage } from "#checker/variants/coverage/coverage.ts";
+import { createCheckedVariantTransitions } from "#checker/variants/step/audited-transitions.ts";
+import { stepWithBoundedTimer } from "#checker/variants/step/base-step.ts";
+import { OwnStateCodec } from "#checker/variants/step/own-state.ts";
+import {
+  multiplyWithinLimit,
+  type TermAndIndexConstants,
+} from "#checker/variants/step/source-constants.ts";
 import { listDrawnNodes, mergeDrawnNodes } from "#model/cluster/timers/open-timeouts.ts";
 import { declareUnsupported, listUnsupported } from "#model/cluster/variants/unsupported.ts";
 import { versionField, versionOf, type Version } from "#model/cluster/variants/upgrades.ts";
@@ -32,13 +40,8 @@ import { quorumSize } from "#model/raft/quorum.ts";
 import { listDifferingRules, type RaftRules, type VersionRules } from "#model/raft/rules.ts";
 import { copyNode, copyWith } from "#model/raft/update.ts";
 import { formatList } from "#traces/util/format.ts";
-import { createCheckedVariantTransitions } from "./audited-transitions.ts";
-import { stepWithBoundedTimer } from "./base-step.ts";
 import { hashSourceTexts } from "./compile.ts";
-import { runWithoutCoverage } from "./coverage.ts";
 import { createModuleStart } from "./module-start.ts";
-import { OwnStateCodec } from "./own-state.ts";
-import { multiplyWithinLimit, type TermAndIndexConstants } from "./source-constants.ts";
 
 type Module = LoadedModule & { readonly constants: TermAndIndexConstants };
 

@@ -20,14 +20,23 @@ import {
   type ModuleTopLevelVariables,
 } from "#checker/core/properties/purity.ts";
 import { callUserCode } from "#checker/core/properties/user-calls.ts";
+import { addCoverage, recordCoverage } from "#checker/variants/coverage/coverage.ts";
+import {
+  instrumentStatements,
+  reporterName,
+  type ModuleStatement,
+} from "#checker/variants/coverage/instrument.ts";
+import * as helpers from "#checker/variants/helpers.ts";
+import { lint, listDeclaredNames } from "#checker/variants/lint/lint.ts";
+import {
+  listUsedNames,
+  parseCode,
+  type Mistake,
+  type ParsedCode,
+} from "#checker/variants/lint/syntax.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import { addCoverage, recordCoverage } from "./coverage.ts";
-import * as helpers from "./helpers.ts";
-import { instrumentStatements, reporterName, type ModuleStatement } from "./instrument.ts";
-import { lint, listDeclaredNames } from "./lint.ts";
 import { MappedScript } from "./source-map.ts";
 import { userScriptName } from "./stack-frames.ts";
-import { listUsedNames, parseCode, type Mistake, type ParsedCode } from "./syntax.ts";
 
 /** A module that has been run, but not yet validated. */
 export interface EvaluatedModule extends InspectableModule {

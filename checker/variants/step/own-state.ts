@@ -6,12 +6,12 @@
  *     own: { a: 0, b: 0 }   is omitted, because it is the declared value
  */
 
+import type { ModuleDeclarations } from "#checker/variants/types.ts";
 import type { RaftStepResult } from "#model/raft/inputs.ts";
 import { mergeEntryRuns } from "#model/raft/log.ts";
 import type { NodeState, VariantModuleState } from "#model/raft/node.ts";
 import { copyNode, copyWith } from "#model/raft/update.ts";
 import { toPlainLine } from "#traces/util/format.ts";
-import type { ModuleDeclarations } from "./types.ts";
 
 export class OwnStateCodec {
   /** The declared `own`, which a node has if it omits the field. */

@@ -15,6 +15,8 @@
 import { isEqual, omit } from "es-toolkit";
 
 import { UnsupportedModuleError } from "#checker/core/variant-steps/step-call.ts";
+import { OwnStateCodec } from "#checker/variants/step/own-state.ts";
+import type { ModuleDeclarations, VariantStart } from "#checker/variants/types.ts";
 import { listDrawnNodes, mergeDrawnNodes } from "#model/cluster/timers/open-timeouts.ts";
 import type {
   ModuleStart,
@@ -26,8 +28,6 @@ import { compactLog } from "#model/raft/membership.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import { copyNode } from "#model/raft/update.ts";
-import { OwnStateCodec } from "./own-state.ts";
-import type { ModuleDeclarations, VariantStart } from "./types.ts";
 
 type Branches = VariantModuleTransitions["branches"];
 

@@ -12,10 +12,10 @@
 
 import { mapValues, pickBy } from "es-toolkit";
 
+import type { VariantModule } from "#checker/variants/types.ts";
 import { declareUnsupported } from "#model/cluster/variants/unsupported.ts";
 import { declaredSuffix, withSetting, type RaftVariant } from "#model/cluster/variants/variants.ts";
 import { listRuleValues, type VersionRules } from "#model/raft/rules.ts";
-import type { VariantModule } from "./types.ts";
 
 /** Returns the rules and the base of a module. `hash` identifies its code. */
 export function applyDeclarations(

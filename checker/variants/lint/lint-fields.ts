@@ -3,8 +3,8 @@
 import type { AnyNode, Function as FunctionNode, ObjectExpression } from "acorn";
 import { simple } from "acorn-walk";
 
-import { rulesFields } from "./known-rules.ts";
-import { createResultSchemas, inputFields } from "./result-schema.ts";
+import { rulesFields } from "#checker/variants/step/known-rules.ts";
+import { createResultSchemas, inputFields } from "#checker/variants/step/result-schema.ts";
 import type { Mistake, ParsedCode } from "./syntax.ts";
 
 export function listUnknownFields(code: ParsedCode): Mistake[] {

@@ -20,6 +20,14 @@ import {
   type InputWithChosenTimeouts,
   type StepFunctionCall,
 } from "#checker/core/variant-steps/step-call.ts";
+import {
+  getCurrentCoverage,
+  recordDifference,
+  recordLogDifference,
+} from "#checker/variants/coverage/coverage.ts";
+import { findUndeclaredName } from "#checker/variants/declarations/declarations.ts";
+import { formatThrownValue } from "#checker/variants/loading/evaluate.ts";
+import type { CompleteModule } from "#checker/variants/types.ts";
 import type { RaftStepResult } from "#model/raft/inputs.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
@@ -29,14 +37,10 @@ import { freeze } from "#traces/util/freeze.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { createFrozenBase, stepWithBoundedTimer } from "./base-step.ts";
-import { getCurrentCoverage, recordDifference, recordLogDifference } from "./coverage.ts";
-import { findUndeclaredName } from "./declarations.ts";
-import { formatThrownValue } from "./evaluate.ts";
 import { HelperCallError, RefusedCallError } from "./helper-calls.ts";
 import { assertKnownRules } from "./known-rules.ts";
 import { OwnStateCodec } from "./own-state.ts";
 import { assertKnownFields, findStepResultProblem, findWriteProblem } from "./result-schema.ts";
-import type { CompleteModule } from "./types.ts";
 import { watchDraws } from "./watch-draws.ts";
 
 /** A module's code, evaluated and validated. */

@@ -6,6 +6,11 @@
 import { isEqual, isPlainObject, uniq, xor } from "es-toolkit";
 
 import { GuardedCalls } from "#checker/core/properties/guarded-calls.ts";
+import { recordDifference, runWithoutCoverage } from "#checker/variants/coverage/coverage.ts";
+import type { FirstTimeoutGuard } from "#checker/variants/lint/own-timeouts.ts";
+import type { ModuleCode } from "#checker/variants/step/contract.ts";
+import { findModuleCustomStateProblem } from "#checker/variants/step/result-schema.ts";
+import type { ModuleDeclarations, VariantStart } from "#checker/variants/types.ts";
 import { classifyOwnField } from "#model/cluster/keys/numbered-fields.ts";
 import { listDrawnNodes } from "#model/cluster/timers/open-timeouts.ts";
 import type {
@@ -16,12 +21,7 @@ import type { NodeState, VariantModuleState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import { freeze } from "#traces/util/freeze.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import type { ModuleCode } from "./contract.ts";
-import { recordDifference, runWithoutCoverage } from "./coverage.ts";
 import { createModuleStart } from "./module-start.ts";
-import type { FirstTimeoutGuard } from "./own-timeouts.ts";
-import { findModuleCustomStateProblem } from "./result-schema.ts";
-import type { ModuleDeclarations, VariantStart } from "./types.ts";
 
 type Init = NonNullable<ModuleDeclarations["init"]>;
 

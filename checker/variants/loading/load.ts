@@ -32,6 +32,23 @@ import {
   type StepFunctionCall,
   type VariantSteps,
 } from "#checker/core/variant-steps/step-call.ts";
+import { runWithoutCoverage } from "#checker/variants/coverage/coverage.ts";
+import type { ModuleStatement } from "#checker/variants/coverage/instrument.ts";
+import { applyDeclarations } from "#checker/variants/declarations/declared-rules.ts";
+import { createDesign } from "#checker/variants/declarations/design.ts";
+import { findModuleProblem, moduleFields } from "#checker/variants/declarations/module-fields.ts";
+import { listUnusedProperties } from "#checker/variants/declarations/property-fields.ts";
+import { findMistakeInFunctions, listDeclaredNames } from "#checker/variants/lint/lint.ts";
+import { FirstTimeoutGuard } from "#checker/variants/lint/own-timeouts.ts";
+import { findMutantModule, hasUserModule } from "#checker/variants/mutants.ts";
+import { createCheckedVariantTransitions } from "#checker/variants/step/audited-transitions.ts";
+import { createContractCheckedStep, type ModuleCode } from "#checker/variants/step/contract.ts";
+import {
+  findTermAndIndexConstants,
+  type TermAndIndexConstants,
+} from "#checker/variants/step/source-constants.ts";
+import { createVariantSteps } from "#checker/variants/step/unchecked-step.ts";
+import type { CompleteModule, VariantModule } from "#checker/variants/types.ts";
 import { withSetting, type RaftVariant, type Rollout } from "#model/cluster/variants/variants.ts";
 import { mayLoseWrites } from "#model/raft/disk.ts";
 import type { VariantModuleState } from "#model/raft/node.ts";
@@ -44,25 +61,11 @@ import {
   toPlainData,
 } from "#traces/util/plain-data.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import { createCheckedVariantTransitions } from "./audited-transitions.ts";
 import { createCheckedStart } from "./checked-start.ts";
 import { compileModule, hashSourceTexts } from "./compile.ts";
 import { completeModule } from "./complete-module.ts";
-import { createContractCheckedStep, type ModuleCode } from "./contract.ts";
-import { runWithoutCoverage } from "./coverage.ts";
-import { applyDeclarations } from "./declared-rules.ts";
-import { createDesign } from "./design.ts";
 import { evaluateModule, type EvaluatedModule } from "./evaluate.ts";
-import type { ModuleStatement } from "./instrument.ts";
 import { hashRollout, joinVariants } from "./join-variants.ts";
-import { findMistakeInFunctions, listDeclaredNames } from "./lint.ts";
-import { findModuleProblem, moduleFields } from "./module-fields.ts";
-import { findMutantModule, hasUserModule } from "./mutants.ts";
-import { FirstTimeoutGuard } from "./own-timeouts.ts";
-import { listUnusedProperties } from "./property-fields.ts";
-import { findTermAndIndexConstants, type TermAndIndexConstants } from "./source-constants.ts";
-import type { CompleteModule, VariantModule } from "./types.ts";
-import { createVariantSteps } from "./unchecked-step.ts";
 
 /** A module, with all that this file derives from its code. */
 interface CompiledModule extends LoadedModule {

@@ -15,12 +15,12 @@ import type { AnyNode, Node, Program } from "acorn";
 import { ancestor } from "acorn-walk";
 import { sortBy } from "es-toolkit";
 
+import { isNamed, isWithin } from "#checker/variants/lint/syntax.ts";
+import type { MappedScript, SourceLine } from "#checker/variants/loading/source-map.ts";
 import { toSharedPath } from "#traces/util/shared-path.ts";
 import { listAssertionCode } from "./assertion-code.ts";
 import { listOptionalCode, type OptionalCode } from "./constant-options.ts";
-import type { MappedScript, SourceLine } from "./source-map.ts";
 import { listSpecificationCode } from "./specification-code.ts";
-import { isNamed, isWithin } from "./syntax.ts";
 
 /** A statement in the user's source, or an operand of `?:`, `&&` or `||` that may be skipped. */
 export interface ModuleStatement {

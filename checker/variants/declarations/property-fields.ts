@@ -6,8 +6,8 @@ import {
   propertyGroups,
 } from "#checker/core/properties/properties.ts";
 import type { UserProperty } from "#checker/core/properties/user-property.ts";
+import type { EvaluatedModule } from "#checker/variants/loading/evaluate.ts";
 import { formatValueForError } from "#traces/format/schema-errors.ts";
-import type { EvaluatedModule } from "./evaluate.ts";
 
 type UncheckedProperty = { readonly [Field in keyof UserProperty]?: unknown };
 

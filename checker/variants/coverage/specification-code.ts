@@ -18,7 +18,7 @@
 import type { AnyNode, Node, Program } from "acorn";
 import { ancestor, simple } from "acorn-walk";
 
-import { hasKey, isNamed, isWithin, listsExports } from "./syntax.ts";
+import { hasKey, isNamed, isWithin, listsExports } from "#checker/variants/lint/syntax.ts";
 
 /** A named function, class, object or array, and the places that mention its name. */
 interface Helper {

@@ -11,6 +11,7 @@ import type {
   StepFunctionCall,
   VariantSteps,
 } from "#checker/core/variant-steps/step-call.ts";
+import type { CompleteModule } from "#checker/variants/types.ts";
 import type { RaftStepResult } from "#model/raft/inputs.ts";
 import { mergeEntryRuns } from "#model/raft/log.ts";
 import type { NodeState, VariantModuleState } from "#model/raft/node.ts";
@@ -18,7 +19,6 @@ import { copyNode } from "#model/raft/update.ts";
 import { toPlainLine } from "#traces/util/format.ts";
 import { stepBase } from "./base-step.ts";
 import { assertKnownRules } from "./known-rules.ts";
-import type { CompleteModule } from "./types.ts";
 
 /** Returns the forms of a module's step. If the module throws in the unchecked one, `checked` says why. */
 export function createVariantSteps(

@@ -8,11 +8,11 @@
 
 import { isPlainObject } from "es-toolkit";
 
+import { findModuleCustomStateProblem } from "#checker/variants/step/result-schema.ts";
+import type { ModuleDeclarations } from "#checker/variants/types.ts";
 import { classifyOwnField } from "#model/cluster/keys/numbered-fields.ts";
 import type { NodeInput, RaftStepResult } from "#model/raft/inputs.ts";
 import { isMessageType } from "#model/raft/message.ts";
-import { findModuleCustomStateProblem } from "./result-schema.ts";
-import type { ModuleDeclarations } from "./types.ts";
 
 /** The kinds of input that every module gets. */
 export const builtInInputKinds = Object.keys({

@@ -2,14 +2,18 @@
 
 import { isPlainObject } from "es-toolkit";
 
+import {
+  describeUnknownRule,
+  ruleDefinitions,
+  settingFields,
+} from "#checker/variants/step/known-rules.ts";
+import type { VariantModule } from "#checker/variants/types.ts";
 import { optionalFeatures } from "#model/cluster/variants/unsupported.ts";
 import { findDeclarationProblem } from "./declarations.ts";
-import { describeUnknownRule, ruleDefinitions, settingFields } from "./known-rules.ts";
 import { findInvariantsProblem } from "./property-fields.ts";
 import { findQuorumProblem } from "./quorum.ts";
 import { findStorageProblem } from "./storage.ts";
 import { findTimingProblem } from "./timing.ts";
-import type { VariantModule } from "./types.ts";
 
 type UncheckedModule = Partial<Record<keyof VariantModule, unknown>>;
 
