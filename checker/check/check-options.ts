@@ -3,10 +3,7 @@
 import { camelCase, kebabCase, omit } from "es-toolkit";
 import { Type } from "typebox";
 
-import type { UserProperty } from "#checker/core/properties/user-property.ts";
-import { createIntegerSchema, createRangeSchema } from "#traces/format/shared-types.ts";
-import { toPlainLine } from "#traces/util/format.ts";
-import { UsageError } from "#traces/util/usage-error.ts";
+import type { UserProperty } from "#checker/core/properties/user-code/user-property.ts";
 import { createOptionsValidator } from "#checker/options/options-validator.ts";
 import {
   formatOptionName,
@@ -17,6 +14,9 @@ import {
   type SearchLimitOptions,
 } from "#checker/options/schema.ts";
 import { parseSettingValue } from "#checker/options/set-option.ts";
+import { createIntegerSchema, createRangeSchema } from "#traces/format/shared-types.ts";
+import { toPlainLine } from "#traces/util/format.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
 
 /** What to check, and in which model. A scenario, a fault or a delay limits the check to one scenario. */
 export interface CheckOptions extends Omit<ModelOptions, "noReduction">, SearchLimitOptions {

@@ -2,28 +2,28 @@
 
 import { isPlainObject, pick } from "es-toolkit";
 
-import { runCheck } from "#checker/check/run-plan.ts";
-import { computeDeadlineMs } from "#checker/check/executors/default-limits.ts";
-import { createLocalExecutor } from "#checker/check/executors/this-thread.ts";
 import {
   checkOptionSchemas,
   flagNames,
   type CheckOptions as QuestionOptions,
 } from "#checker/check/check-options.ts";
-import { createOptionsValidator } from "#checker/options/options-validator.ts";
-import { buildRollout } from "#checker/options/build-rollout.ts";
-import { nameOrDocumentSchema, settingNames } from "#checker/options/schema.ts";
-import { planCheck } from "#checker/check/plan.ts";
-import { createQuestion } from "#checker/check/question.ts";
-import { listSearchResults, summarizeRow } from "#checker/check/report/json.ts";
-import type { RowSummary, SearchResult } from "#checker/check/report/schema.ts";
-import type { Row } from "#checker/check/result.ts";
 import {
   findFatalError,
   selectForEachProperty,
   type Answer,
 } from "#checker/check/decide-answer.ts";
-import type { UserProperty } from "#checker/core/properties/user-property.ts";
+import { computeDeadlineMs } from "#checker/check/executors/default-limits.ts";
+import { createLocalExecutor } from "#checker/check/executors/this-thread.ts";
+import { planCheck } from "#checker/check/plan.ts";
+import { createQuestion } from "#checker/check/question.ts";
+import { listSearchResults, summarizeRow } from "#checker/check/report/json.ts";
+import type { RowSummary, SearchResult } from "#checker/check/report/schema.ts";
+import type { Row } from "#checker/check/result.ts";
+import { runCheck } from "#checker/check/run-plan.ts";
+import type { UserProperty } from "#checker/core/properties/user-code/user-property.ts";
+import { buildRollout } from "#checker/options/build-rollout.ts";
+import { createOptionsValidator } from "#checker/options/options-validator.ts";
+import { nameOrDocumentSchema, settingNames } from "#checker/options/schema.ts";
 import type { TraceWithEvents } from "#traces/format/documents.ts";
 import { withEvents } from "#traces/render/counterexample.ts";
 import { UsageError } from "#traces/util/usage-error.ts";

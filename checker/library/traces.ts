@@ -1,18 +1,18 @@
 /** The library's functions that read, replay and export traces. */
 
-import type { Trace } from "#traces/format/documents.ts";
-import { pickDefined } from "#traces/util/pick-defined.ts";
-import { parseTraceDocument } from "#traces/format/read.ts";
-import { assertTraceUsesVariantModule, verifyTrace } from "#checker/library/replay/verify.ts";
-import { parseUserProperty } from "#checker/options/property-files.ts";
-import { createOptionsValidator } from "#checker/options/options-validator.ts";
-import { verifyAndExportTrace } from "./export-trace.ts";
+import type { UserProperty } from "#checker/core/properties/user-code/user-property.ts";
+import { toStateView, type StateView } from "#checker/core/properties/user-code/views.ts";
 import { resolveModule } from "#checker/core/variant-steps/loaded-module.ts";
-import { toStateView, type StateView } from "#checker/core/properties/views.ts";
-import type { UserProperty } from "#checker/core/properties/user-property.ts";
-import { unwrapOrThrowUsageError, UsageError } from "#traces/util/usage-error.ts";
+import { assertTraceUsesVariantModule, verifyTrace } from "#checker/library/replay/verify.ts";
+import { createOptionsValidator } from "#checker/options/options-validator.ts";
+import { parseUserProperty } from "#checker/options/property-files.ts";
 import type { VariantModule } from "#checker/variants/types.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import { parseTraceDocument } from "#traces/format/read.ts";
+import { pickDefined } from "#traces/util/pick-defined.ts";
+import { unwrapOrThrowUsageError, UsageError } from "#traces/util/usage-error.ts";
 import { stringSchema, toVariant } from "./arguments.ts";
+import { verifyAndExportTrace } from "./export-trace.ts";
 
 /** The trace of a rollout may need two modules. */
 type Modules = string | VariantModule | readonly (string | VariantModule)[];

@@ -14,7 +14,10 @@ import {
   propertyGroups,
   type Property,
 } from "#checker/core/properties/properties.ts";
-import { adaptUserProperty, type UserProperty } from "#checker/core/properties/user-property.ts";
+import {
+  adaptUserProperty,
+  type UserProperty,
+} from "#checker/core/properties/user-code/user-property.ts";
 import { compileModule, isModulePath } from "#checker/variants/loading/compile.ts";
 import {
   findPropertyProblem,

@@ -10,7 +10,7 @@ import type { Limits } from "#checker/core/explore/limits.ts";
 import { isViolated, listReasons, type Finding } from "#checker/core/findings/finding.ts";
 import type { Method, Problem } from "#checker/core/findings/method.ts";
 import { describeReason } from "#checker/core/findings/reasons.ts";
-import type { UserProperty } from "#checker/core/properties/user-property.ts";
+import type { UserProperty } from "#checker/core/properties/user-code/user-property.ts";
 import { listAllInvariants } from "#checker/core/variant-steps/loaded-module.ts";
 import { toVariant, type ModelConfig } from "#checker/library/arguments.ts";
 import { findProperties, parseUserProperty } from "#checker/options/property-files.ts";

@@ -8,7 +8,10 @@
 
 import { runInNewContext } from "node:vm";
 
-import { readUserCall, type observeNextThread } from "#checker/core/properties/user-calls.ts";
+import {
+  readUserCall,
+  type observeNextThread,
+} from "#checker/core/properties/user-code/user-calls.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { measureMemoryMb, threadMb } from "./memory-limit.ts";
 

@@ -19,7 +19,7 @@ import {
 } from "#checker/core/properties/leaders.ts";
 import type { ProgressProperty } from "#checker/core/properties/progress-properties.ts";
 import { dependsOnFairTimeouts, submitsWrite } from "#checker/core/properties/properties.ts";
-import type { UserLivenessProperty } from "#checker/core/properties/user-property.ts";
+import type { UserLivenessProperty } from "#checker/core/properties/user-code/user-property.ts";
 import {
   edgeLabelFlags,
   faultOrRepairLabels,

@@ -4,7 +4,7 @@ import type { ProgressProperty } from "#checker/core/properties/progress-propert
 import {
   userLivenessViolationText,
   type UserLivenessProperty,
-} from "#checker/core/properties/user-property.ts";
+} from "#checker/core/properties/user-code/user-property.ts";
 import type { ClusterStep, Path } from "#model/cluster/path.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";

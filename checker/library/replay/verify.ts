@@ -6,7 +6,7 @@ import type { Violation } from "#checker/core/judge/invariants.ts";
 import { searchObligation } from "#checker/core/obligations.ts";
 import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
 import { findProperty } from "#checker/core/properties/properties.ts";
-import type { UserLivenessProperty } from "#checker/core/properties/user-property.ts";
+import type { UserLivenessProperty } from "#checker/core/properties/user-code/user-property.ts";
 import { variantSuffixes, withSuffix } from "#checker/options/suffixes.ts";
 import { findClaimedInvariant } from "#checker/variants/declarations/design.ts";
 import { ensureVariantModuleLoaded } from "#checker/variants/loading/load.ts";

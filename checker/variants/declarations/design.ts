@@ -9,12 +9,12 @@
 
 import { attempt, omit } from "es-toolkit";
 
-import { GuardedCalls } from "#checker/core/properties/guarded-calls.ts";
-import { UnknownFieldError } from "#checker/core/properties/strict-view.ts";
+import { GuardedCalls } from "#checker/core/properties/user-code/guarded-calls.ts";
+import { UnknownFieldError } from "#checker/core/properties/user-code/strict-view.ts";
 import {
   adaptUserInvariant,
   type AdaptedUserProperty,
-} from "#checker/core/properties/user-property.ts";
+} from "#checker/core/properties/user-code/user-property.ts";
 import {
   findLoadedModule,
   type Design,

@@ -5,7 +5,7 @@ import {
   propertyCatalog,
   propertyGroups,
 } from "#checker/core/properties/properties.ts";
-import type { UserProperty } from "#checker/core/properties/user-property.ts";
+import type { UserProperty } from "#checker/core/properties/user-code/user-property.ts";
 import type { EvaluatedModule } from "#checker/variants/loading/evaluate.ts";
 import { formatValueForError } from "#traces/format/schema-errors.ts";
 

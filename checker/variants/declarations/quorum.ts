@@ -15,7 +15,7 @@ import {
   includesQuorum,
   viewMembership,
 } from "#checker/core/properties/membership.ts";
-import { runWithoutClocksOrRandomness } from "#checker/core/properties/purity.ts";
+import { runWithoutClocksOrRandomness } from "#checker/core/properties/user-code/purity.ts";
 import { runWithoutCoverage } from "#checker/variants/coverage/coverage.ts";
 import { formatThrownValue } from "#checker/variants/loading/evaluate.ts";
 import type { Member } from "#model/cluster/member.ts";

@@ -11,7 +11,7 @@
 
 import { isFunction } from "es-toolkit";
 
-import { listNestedObjectValues } from "#checker/core/properties/purity.ts";
+import { listNestedObjectValues } from "#checker/core/properties/user-code/purity.ts";
 import { listCallMistakes } from "./lint-calls.ts";
 import { listUnknownFields } from "./lint-fields.ts";
 import { listUnknownNames, type UnknownName } from "./lint-names.ts";

@@ -5,7 +5,7 @@
 
 import { isEqual, isPlainObject, uniq, xor } from "es-toolkit";
 
-import { GuardedCalls } from "#checker/core/properties/guarded-calls.ts";
+import { GuardedCalls } from "#checker/core/properties/user-code/guarded-calls.ts";
 import { recordDifference, runWithoutCoverage } from "#checker/variants/coverage/coverage.ts";
 import type { FirstTimeoutGuard } from "#checker/variants/lint/own-timeouts.ts";
 import type { ModuleCode } from "#checker/variants/step/contract.ts";

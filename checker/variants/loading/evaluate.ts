@@ -18,8 +18,8 @@ import {
   runWithoutClocksOrRandomness,
   type InspectableModule,
   type ModuleTopLevelVariables,
-} from "#checker/core/properties/purity.ts";
-import { callUserCode } from "#checker/core/properties/user-calls.ts";
+} from "#checker/core/properties/user-code/purity.ts";
+import { callUserCode } from "#checker/core/properties/user-code/user-calls.ts";
 import { addCoverage, recordCoverage } from "#checker/variants/coverage/coverage.ts";
 import {
   instrumentStatements,

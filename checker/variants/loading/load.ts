@@ -16,8 +16,11 @@ import { basename } from "node:path";
 import { getEnvironmentData, setEnvironmentData } from "node:worker_threads";
 
 import { linearizableReadsInvariant } from "#checker/core/properties/invariants.ts";
-import { listNestedObjectValues, watchModuleVariables } from "#checker/core/properties/purity.ts";
-import { callUserCode } from "#checker/core/properties/user-calls.ts";
+import {
+  listNestedObjectValues,
+  watchModuleVariables,
+} from "#checker/core/properties/user-code/purity.ts";
+import { callUserCode } from "#checker/core/properties/user-code/user-calls.ts";
 import {
   findLoadedModule,
   getVariantSteps,

@@ -6,7 +6,7 @@
 
 import { createHash } from "node:crypto";
 
-import { runWithoutClocksOrRandomness } from "#checker/core/properties/purity.ts";
+import { runWithoutClocksOrRandomness } from "#checker/core/properties/user-code/purity.ts";
 import type { ModuleCoverage } from "#checker/core/variant-steps/loaded-module.ts";
 import {
   VariantModuleContractError,

@@ -12,7 +12,7 @@ import {
   runWithoutClocksOrRandomness,
   watchModuleVariables,
   type InspectableModule,
-} from "#checker/core/properties/purity.ts";
+} from "#checker/core/properties/user-code/purity.ts";
 import {
   stepResultKey,
   VariantModuleContractError,

@@ -12,12 +12,12 @@ import {
   type ScenarioFile,
   type UserProperty,
 } from "#checker/api.ts";
-import { loadUserProperties } from "#checker/options/property-files.ts";
 import { withInvariantReductions } from "#checker/core/exhaustive/reductions.ts";
 import { exploreStateSpace } from "#checker/core/explore/explore.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
-import { adaptUserInvariant } from "#checker/core/properties/user-property.ts";
-import { withFullStateObservation } from "#checker/core/properties/views.ts";
+import { adaptUserInvariant } from "#checker/core/properties/user-code/user-property.ts";
+import { withFullStateObservation } from "#checker/core/properties/user-code/views.ts";
+import { loadUserProperties } from "#checker/options/property-files.ts";
 import { overrideSearchConfig, type SearchConfig } from "#model/cluster/config.ts";
 import { createCluster } from "#model/reductions/compose.ts";
 import { listOutcomes } from "#test/checker/check/support.ts";

@@ -6,13 +6,6 @@
  * on whether the search was complete.
  */
 
-import type { ClusterEnvironment } from "#model/cluster/environment.ts";
-import type { Member } from "#model/cluster/member.ts";
-import type { ModelSetup } from "#model/cluster/setup.ts";
-import type { ClusterState, ClusterTransitionSystem } from "#model/cluster/system.ts";
-import { stepNode } from "#model/raft/step.ts";
-import { createCluster } from "#model/reductions/compose.ts";
-import type { Trace } from "#traces/format/documents.ts";
 import {
   explainIncompleteSearch,
   withinCampaignBound,
@@ -32,7 +25,17 @@ import {
 import { describeReason, type Reason } from "#checker/core/findings/reasons.ts";
 import { findViolations } from "#checker/core/judge/invariants.ts";
 import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
-import { isUserProperty, withObservationFor } from "#checker/core/properties/user-property.ts";
+import {
+  isUserProperty,
+  withObservationFor,
+} from "#checker/core/properties/user-code/user-property.ts";
+import type { ClusterEnvironment } from "#model/cluster/environment.ts";
+import type { Member } from "#model/cluster/member.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import type { ClusterState, ClusterTransitionSystem } from "#model/cluster/system.ts";
+import { stepNode } from "#model/raft/step.ts";
+import { createCluster } from "#model/reductions/compose.ts";
+import type { Trace } from "#traces/format/documents.ts";
 import { createModel, type InvariantModel } from "./request.ts";
 
 /** A violation, and the search that has met it. */

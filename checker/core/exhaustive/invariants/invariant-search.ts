@@ -11,9 +11,7 @@
  *   history-search.ts rules that out, or searches again with states that remember their past.
  */
 
-import type { ModelSetup } from "#model/cluster/setup.ts";
 import { orderDeliveries } from "#checker/core/exhaustive/delivery-order.ts";
-import { toStatistics } from "#checker/core/exhaustive/search-snapshot.ts";
 import type { ClusterSearchResult } from "#checker/core/exhaustive/incompleteness.ts";
 import { searchWithModuleSafeguards } from "#checker/core/exhaustive/module-safeguards.ts";
 import {
@@ -21,12 +19,14 @@ import {
   withoutRelabeling,
   withoutTermNormalization,
 } from "#checker/core/exhaustive/reductions.ts";
+import { toStatistics } from "#checker/core/exhaustive/search-snapshot.ts";
 import { withoutAbstraction } from "#checker/core/exhaustive/traces/progress-path.ts";
 import { exploreStateSpace } from "#checker/core/explore/explore.ts";
 import { addReasons } from "#checker/core/findings/finding.ts";
 import { ofKind, type Method, type MethodOutcome } from "#checker/core/findings/method.ts";
 import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
-import { isUserProperty } from "#checker/core/properties/user-property.ts";
+import { isUserProperty } from "#checker/core/properties/user-code/user-property.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
 import { createAnnouncer, recordFindings, shortenViolations } from "./counterexamples.ts";
 import { searchWithGrowingBound } from "./growing-bound.ts";
 import { HistorySearch } from "./history-search.ts";

@@ -1,12 +1,12 @@
 /** Defines what one search for violations of invariants is asked, and builds the model that it explores. */
 
-import type { ModelSetup } from "#model/cluster/setup.ts";
-import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
-import { createCluster } from "#model/reductions/compose.ts";
 import type { Limits } from "#checker/core/explore/limits.ts";
 import type { Announce } from "#checker/core/findings/method.ts";
 import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
-import { withObservationFor } from "#checker/core/properties/user-property.ts";
+import { withObservationFor } from "#checker/core/properties/user-code/user-property.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
+import { createCluster } from "#model/reductions/compose.ts";
 import { withHistory } from "./history-cluster.ts";
 
 export interface InvariantRequest {

@@ -8,22 +8,16 @@
 
 import { basename } from "node:path";
 
-import { overrideSearchConfig } from "#model/cluster/config.ts";
-import type { ModelSetup } from "#model/cluster/setup.ts";
-import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
-import { createCluster } from "#model/reductions/compose.ts";
-import type { Trace } from "#traces/format/documents.ts";
-import { replayTraceSteps } from "#traces/format/replay.ts";
-import {
-  exploreStateGraph,
-  toStatistics,
-  type SearchSnapshot,
-} from "#checker/core/exhaustive/search-snapshot.ts";
 import { searchWithModuleSafeguards } from "#checker/core/exhaustive/module-safeguards.ts";
 import {
   withoutStateSpaceReductions,
   withoutTermNormalization,
 } from "#checker/core/exhaustive/reductions.ts";
+import {
+  exploreStateGraph,
+  toStatistics,
+  type SearchSnapshot,
+} from "#checker/core/exhaustive/search-snapshot.ts";
 import { createUnreducedStateMachine } from "#checker/core/exhaustive/traces/concretize.ts";
 import { recordProgressTrace } from "#checker/core/exhaustive/traces/progress-trace.ts";
 import type { Limits } from "#checker/core/explore/limits.ts";
@@ -40,7 +34,13 @@ import { repeatCycle, sampledCycleNote } from "#checker/core/properties/growing-
 import {
   userLivenessViolationText,
   type UserLivenessProperty,
-} from "#checker/core/properties/user-property.ts";
+} from "#checker/core/properties/user-code/user-property.ts";
+import { overrideSearchConfig } from "#model/cluster/config.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
+import { createCluster } from "#model/reductions/compose.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import { replayTraceSteps } from "#traces/format/replay.ts";
 import { analyzeGoal } from "./goal-analysis.ts";
 import { explainStoppedTime } from "./time-limits.ts";
 

@@ -2,16 +2,16 @@
 
 import { basename } from "node:path";
 
+import type { Violation } from "#checker/core/judge/invariants.ts";
+import type { Execution } from "#checker/core/judge/ruling.ts";
+import { isUserProperty } from "#checker/core/properties/user-code/user-property.ts";
+import { markDifferencesOnPath } from "#checker/core/variant-steps/differences.ts";
+import { getVariantSteps } from "#checker/core/variant-steps/loaded-module.ts";
 import type { ClusterStep } from "#model/cluster/path.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { recordTrace } from "#traces/format/record.ts";
-import type { Violation } from "#checker/core/judge/invariants.ts";
-import type { Execution } from "#checker/core/judge/ruling.ts";
-import { isUserProperty } from "#checker/core/properties/user-property.ts";
-import { markDifferencesOnPath } from "#checker/core/variant-steps/differences.ts";
-import { getVariantSteps } from "#checker/core/variant-steps/loaded-module.ts";
 import { createUnreducedStateMachine } from "./concretize.ts";
 
 /** @param steps - They must begin in the initial state of `cluster`. */

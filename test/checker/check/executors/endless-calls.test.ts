@@ -6,7 +6,7 @@ import { beforeEach, expect, test, vi } from "vitest";
 
 import type * as endlessCalls from "#checker/check/executors/endless-calls.ts";
 import * as memory from "#checker/check/executors/memory-limit.ts";
-import { callUserCode } from "#checker/core/properties/user-calls.ts";
+import { callUserCode } from "#checker/core/properties/user-code/user-calls.ts";
 import { specify } from "#test/support/specify.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { exposeBuiltInSpies, importWithDefaultTimeouts, useFakeMachine } from "./support.ts";

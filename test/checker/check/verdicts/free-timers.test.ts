@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 
 import { listBounds } from "#checker/check/bounds.ts";
 import type { CheckOptions } from "#checker/check/check-options.ts";
-import type { MemberView } from "#checker/core/properties/views.ts";
+import type { MemberView } from "#checker/core/properties/user-code/views.ts";
 import { check } from "#test/support/api.ts";
 import { planFor } from "#test/support/plan.ts";
 import { slowTest } from "#test/support/suite.ts";

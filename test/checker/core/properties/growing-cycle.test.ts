@@ -1,8 +1,8 @@
 /** Specifies when a user's condition stays false on a cycle whose terms are 5, 7, 9 and so on. */
 
 import { repeatCycle } from "#checker/core/properties/growing-cycle.ts";
-import type { MemberView } from "#checker/core/properties/views.ts";
-import type { UserLivenessProperty } from "#checker/core/properties/user-property.ts";
+import type { UserLivenessProperty } from "#checker/core/properties/user-code/user-property.ts";
+import type { MemberView } from "#checker/core/properties/user-code/views.ts";
 import { buildPath, buildToyModel } from "#test/support/executions.ts";
 import { specify } from "#test/support/specify.ts";
 

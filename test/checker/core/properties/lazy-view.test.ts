@@ -2,8 +2,8 @@
 
 import { expect, test } from "vitest";
 
-import { viewLazily } from "#checker/core/properties/lazy-view.ts";
-import { toStrictMemberView } from "#checker/core/properties/views.ts";
+import { viewLazily } from "#checker/core/properties/user-code/lazy-view.ts";
+import { toStrictMemberView } from "#checker/core/properties/user-code/views.ts";
 import { Random } from "#checker/methods/random.ts";
 import { walkRandomly } from "#checker/methods/sampling/walks.ts";
 import { resolveModelOptions } from "#checker/options/setup.ts";

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 
-import { adaptUserInvariant } from "#checker/core/properties/user-property.ts";
+import { adaptUserInvariant } from "#checker/core/properties/user-code/user-property.ts";
 import { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
 import type { ScheduleStart } from "#checker/methods/sampling/schedule.ts";
 import { buildModel } from "#checker/options/setup.ts";

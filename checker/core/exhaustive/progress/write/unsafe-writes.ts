@@ -7,9 +7,6 @@
  * search keeps only the first violation of each invariant, and a real one may lie behind it.
  */
 
-import { stepNode } from "#model/raft/step.ts";
-import { createCluster } from "#model/reductions/compose.ts";
-import type { Trace } from "#traces/format/documents.ts";
 import { invariantSearch } from "#checker/core/exhaustive/invariants/invariant-search.ts";
 import { concretizePath } from "#checker/core/exhaustive/traces/concretize.ts";
 import { repeatSteps, withoutAbstraction } from "#checker/core/exhaustive/traces/progress-path.ts";
@@ -23,7 +20,10 @@ import {
 import type { Reason } from "#checker/core/findings/reasons.ts";
 import { findViolations } from "#checker/core/judge/invariants.ts";
 import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
-import { withFullStateObservation } from "#checker/core/properties/views.ts";
+import { withFullStateObservation } from "#checker/core/properties/user-code/views.ts";
+import { stepNode } from "#model/raft/step.ts";
+import { createCluster } from "#model/reductions/compose.ts";
+import type { Trace } from "#traces/format/documents.ts";
 import { repeatConcretely, type WriteGraph } from "./write-graph.ts";
 
 /**

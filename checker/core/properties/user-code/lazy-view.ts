@@ -8,12 +8,12 @@
  * Both must give the same answer for every field, which lazy-view.test.ts checks.
  */
 
+import { lastEntryIndexOfLog } from "#checker/core/properties/invariants.ts";
 import type { Member } from "#model/cluster/member.ts";
 import { memoizeByObject } from "#model/memoize.ts";
 import type { NodeState, VariantModuleState } from "#model/raft/node.ts";
 import { nameMembers } from "#traces/format/member-names.ts";
 import { freeze } from "#traces/util/freeze.ts";
-import { lastEntryIndexOfLog } from "./invariants.ts";
 import { toStrictView } from "./strict-view.ts";
 import {
   hiddenFields,

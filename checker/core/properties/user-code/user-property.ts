@@ -10,13 +10,16 @@
  * The adapter shows such a function a view of each state (views.ts), and guards its calls (guarded-calls.ts).
  */
 
-import type { ClusterState, ClusterTransitionSystem } from "#model/cluster/system.ts";
+import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
+import {
+  noTransferTimeoutOrStaleTarget,
+  withTransferObservation,
+} from "#checker/core/properties/transfer.ts";
 import type { Member } from "#model/cluster/member.ts";
+import type { ClusterState, ClusterTransitionSystem } from "#model/cluster/system.ts";
 import { memoizeByObject } from "#model/memoize.ts";
 import { toPlainLine } from "#traces/util/format.ts";
 import { GuardedCalls, type PropertySource } from "./guarded-calls.ts";
-import type { ClusterInvariant } from "./invariants.ts";
-import { noTransferTimeoutOrStaleTarget, withTransferObservation } from "./transfer.ts";
 import {
   combineViews,
   getStateView,
