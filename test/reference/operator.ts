@@ -1,5 +1,5 @@
 /**
- * The careful operator of a rollout, as the guide describes it. The model offers a crash in every state, and `check`
+ * The operator of a rolling restart, as the guide describes it. The model offers a crash in every state, and `check`
  * leaves out those for which the operator would wait. This file decides that anew. It does not cover transfers.
  */
 

@@ -77,7 +77,7 @@ function chooseLine(result: Result): keyof typeof describers {
   return kind === "progress" || kind === "recovery" ? "Halfway" : "Data";
 }
 
-/** Tests whether a result is from one of these searches of the careful operator, under any initial leader. */
+/** Tests whether a result is from one of these searches of a rolling restart, under any initial leader. */
 const isFrom = ({ search }: Result, ...ids: readonly string[]): boolean =>
   ids.some((id) => search.id.startsWith(`${id}/`));
 

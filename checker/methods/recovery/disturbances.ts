@@ -15,12 +15,12 @@ import { listMembers, type RandomRun } from "./random-run.ts";
 export function crashMinority(run: RandomRun): void {
   const { random, runner } = run;
 
-  const victims = random.happens(rarely) ? [] : random.shuffle(run.listRunning());
+  const targets = random.happens(rarely) ? [] : random.shuffle(run.listRunning());
   const countLeader = ({ role }: NodeState): number => Number(role === "leader");
   const startsWithLeaders = random.happens(sometimes);
-  if (startsWithLeaders) victims.sort((a, b) => countLeader(b) - countLeader(a));
+  if (startsWithLeaders) targets.sort((a, b) => countLeader(b) - countLeader(a));
 
-  for (const { id } of victims) {
+  for (const { id } of targets) {
     const down = [...run.down, id];
     if (mustRecover(listMembers(run.execution, down), runner.quorum)) run.down = down;
   }

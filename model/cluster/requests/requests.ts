@@ -50,10 +50,10 @@ function listProposals(member: Member, context: TransitionContext): ModelMemberT
 function listTransfers(member: Member, context: TransitionContext): ModelMemberTransition[] {
   if (!context.hasBudget("transfers")) return [];
   const rules = context.rulesOf(member);
-  const isCareful = isRollingRestart(context.scenario);
+  const avoidsHandovers = isRollingRestart(context.scenario);
   const targets = rules.members
     .filter((to) => mayReceiveTransfer(member.node, to, rules))
-    .filter((to) => !isCareful || !mayCancelHandover(member.node, to));
+    .filter((to) => !avoidsHandovers || !mayCancelHandover(member.node, to));
   return targets.flatMap((to) => {
     const action = { kind: "transfer", member: member.node.id, to } as const;
     const input = { kind: "transferLeader", to } as const;
@@ -64,8 +64,8 @@ function listTransfers(member: Member, context: TransitionContext): ModelMemberT
 /**
  * A variant may hand over by itself, for example to a preferred leader. A request for another target cancels
  * that, although the first target may already have been told to campaign. Its victory would then count as a
- * step-down, which the careful operator of a rollout must not cause. A request that a follower forwards may
- * arrive at any time, so that operator asks only the leader.
+ * step-down, which a rolling restart must not cause. A request that a follower forwards may
+ * arrive at any time, so its operator asks only the leader.
  */
 function mayCancelHandover({ role, leadTransferee }: NodeState, to: NodeId): boolean {
   if (role !== "leader") return true;

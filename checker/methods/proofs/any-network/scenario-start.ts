@@ -81,7 +81,8 @@ export interface ScenarioStart {
 const maxInitialCuts = 10;
 
 /**
- * @param setup - The caller must have ruled out the features that the argument does not cover, such as an inconsistent start.
+ * @param setup - The caller must have ruled out the features that the argument does not cover, such as
+ *   an inconsistent start.
  * @throws ProofFailure if the argument does not cover the initial state.
  */
 export function createScenarioStart(setup: ModelSetup, maxNewEntries: number): ScenarioStart {
