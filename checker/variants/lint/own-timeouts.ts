@@ -44,7 +44,8 @@ export class FirstTimeoutGuard {
     return new UsageError(
       `${this.file}: variant.init: the module sets election timeouts; expected an init that returns the timeout with which a running member begins.`,
       "It is called with each timeout that etcd could have drawn. For example:",
-      "  init: (node) => ({ timeout: 2 * node.timeout }),",
+      "  init: (node) => ({ timeout: node.timeout }),      if the module takes each draw as it is",
+      "  init: (node) => ({ timeout: 2 * node.timeout }),  if it doubles them",
     );
   }
 }

@@ -229,7 +229,7 @@ describe("an unsupported feature", () => {
   slowTest("leaves its refusal untested, and the hint says so", async () => {
     const row = await sampleBriefly(write(`unsupported: ["reads"], ${refusesReads}`));
     expect(row.verdict).toBe("unknown");
-    expect(chooseHint(row)).toContain("code for reads, even a refusal, delete it");
+    expect(chooseHint(row)).toContain("is for reads, delete it, even if it is a refusal");
   });
 
   slowTest.for([
