@@ -31,7 +31,7 @@ export interface Policy {
   /** If an exhaustive search is too large, it gives up even if it must decide, and tries no slower method. */
   readonly givesUpAtSize?: true;
   /** It takes the place of such a task for the same properties, and runs only if that has given up. */
-  readonly ifOutgrown?: true;
+  readonly ifTooLarge?: true;
   /** It is a proof that was not asked for, and runs only to subsume its fallbacks. Its results are dropped. */
   readonly onlySubsumes?: true;
 }

@@ -41,5 +41,5 @@ export const findRefusalReason = ({ refusals }: Round): RefusalReason | undefine
   refusalReasons.find((reason) => refusals.some((refusal) => refusal.reason === reason));
 
 /** Tests whether a candidate with a stale log has lost a round, and made the others wait again. */
-export const isObstruction = (round: Round): boolean =>
+export const isStaleCandidateRound = (round: Round): boolean =>
   !round.isWon && findRefusalReason(round) === "staleLog" && round.resets.length > 0;

@@ -18,7 +18,7 @@ import { describeReset } from "#traces/logs/parse/reset.ts";
 import { groupToMap } from "#traces/util/group.ts";
 import { citeLines } from "./statement.ts";
 
-export const referral = {
+export const recoveryGuideLink = {
   text: "quorate explains only elections. If a member or its data needs repair, see",
   url: "https://etcd.io/docs/v3.6/op-guide/recovery/",
 };

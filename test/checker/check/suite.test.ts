@@ -50,15 +50,15 @@ const design = defineModule({
 /** Undoes the one way in which a quick check is not the beginning of the full one. */
 const withWholeRejoin = (tasks: readonly Task[]): Task[] =>
   tasks
-    .filter(({ ifOutgrown }) => !ifOutgrown)
+    .filter(({ ifTooLarge }) => !ifTooLarge)
     .map((task) => (task.givesUpAtSize ? { ...task, maxStates: 1_000_000 } : task));
 
 test("only a quick check may give up rejoin, and it then asks the same with a short lag", () => {
-  expect(planFor(design).tasks.filter((task) => task.givesUpAtSize ?? task.ifOutgrown)).toEqual([]);
+  expect(planFor(design).tasks.filter((task) => task.givesUpAtSize ?? task.ifTooLarge)).toEqual([]);
 
   const { tasks } = planFor(design, { quick: true });
   const long = tasks.filter(({ givesUpAtSize }) => givesUpAtSize);
-  const short = tasks.filter(({ ifOutgrown }) => ifOutgrown);
+  const short = tasks.filter(({ ifTooLarge }) => ifTooLarge);
   expect(long.map(({ search }) => search.id)).toEqual(["rejoin", "rejoin"]);
   expect(short.map(({ properties }) => properties)).toEqual(
     long.map(({ properties }) => properties),

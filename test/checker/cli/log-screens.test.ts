@@ -7,7 +7,7 @@ import { formatExplanation, formatModelResults } from "#checker/cli/output/incid
 import { terminalColors } from "#checker/cli/output/terminal.ts";
 import { formatReportNote, formatValidationReport } from "#checker/cli/output/validation-report.ts";
 import type { IncidentReport, OutageSummary, RemedyTable } from "#checker/incident/schema.ts";
-import { referral } from "#checker/incident/wording/unexplained.ts";
+import { recoveryGuideLink } from "#checker/incident/wording/unexplained.ts";
 import type { LogValidationReport } from "#traces/logs/validation-report.ts";
 
 const say = (text: string, ...lines: number[]) => ({
@@ -103,7 +103,7 @@ test("the parts of an explanation come in the order of their urgency", () => {
   const starts = [
     "Title",
     "Not explained Fatal. [line 1]",
-    `${referral.text} ${referral.url}`,
+    `${recoveryGuideLink.text} ${recoveryGuideLink.url}`,
     "Missing Cut. [line 2] Give one whole log",
     "Cause",
     "Warning",

@@ -101,7 +101,7 @@ test("a quick check keeps every search in a larger cluster too", () => {
   // A search that only takes the place of rejoin asks nothing more than that.
   const listQuick = (members: number) => {
     const { tasks } = planFor(defineModule(), { quick: true, members });
-    return listSearched({ tasks: tasks.filter(({ ifOutgrown }) => !ifOutgrown) });
+    return listSearched({ tasks: tasks.filter(({ ifTooLarge }) => !ifTooLarge) });
   };
   expect(difference(listQuick(3), listQuick(5))).toEqual([]);
 });
