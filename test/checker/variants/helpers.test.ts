@@ -199,6 +199,16 @@ test("appendEntries drops entries only from a conflict on, and leaves no gap", (
   for (const index of [1, 7]) expect(() => append(index, run(3, 9))).toThrow(/entry in the log/);
 });
 
+test.for([
+  ["an entry with an index", [{ term: 3, index: 7 }]],
+  ["a run without a term", [{ last: 7 }]],
+  ["a list of terms", [3, 3]],
+  ["a missing run", [undefined]],
+  ["runs out of order", [run(3, 9), run(4, 7)]],
+] as const)("appendEntries refuses %s", ([, entries]) => {
+  expect(() => appendEntries(compacted, 6, entries as never)).toThrow(/list of runs such as/);
+});
+
 test("updateProgress changes one member, and refuses an unknown member or field", () => {
   const result = ignore(findMember("etcd-3.6", "leader").node);
   const [first, ...others] = result.node.progress;
