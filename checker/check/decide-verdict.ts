@@ -141,16 +141,23 @@ export function decideVerdict(
   // Only a limit on states is the same on every machine. Any other must not turn a FAIL into a PASS.
   if (isResourceLimit(stopReason)) return afterLimit(stopReason);
   if (run === undefined) return { verdict: "unknown", reason: "no method can decide it here" };
-  if (givesUpAfter(task, run))
-    return { verdict: "none found", reason: "it is too large for a quick check" };
+  if (givesUpAfter(task, run)) return afterGivingUp;
   return decideIncomplete(task, finding, run);
 }
+
+const afterGivingUp: Decision = {
+  verdict: "none found",
+  reason: "it is too large for a quick check",
+};
 
 /** Decides about a search that has done what it could, without covering its scope. */
 function decideIncomplete(task: Task, { reasons }: Undecided, run: MethodRun): Decision {
   const gap = reasons.find((each) => !allowsPass(each) && !task.tolerates?.includes(each.kind));
   const reason = describeWithAdvice(gap ?? reasons[0], task);
   if (gap !== undefined) return { verdict: "unknown", reason };
+  // Renumbering forgets the length of a long lag, so it cannot follow a leader that crosses it entry by entry.
+  // Unlike a size, that ends no task early, because a later method may still decide.
+  if (task.givesUpAtSize && reasons.some(({ kind }) => kind === "largeGap")) return afterGivingUp;
   if (task.mustDecide) {
     const cause = run.stopReason === "states" && { cause: run.stopReason };
     return { verdict: "unknown", reason, ...cause };

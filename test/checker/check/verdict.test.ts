@@ -294,6 +294,15 @@ const format = ({ verdict, cause }: Decision): string =>
   cause ? `${verdict} (${cause})` : verdict;
 const conclude = (given: Case): string => format(decide(given));
 
+test("only a quick check gives up on a lag that renumbering cannot follow", () => {
+  const gap: Reason = { kind: "largeGap", hits: 1 };
+  const quick = { ...policies.main, givesUpAtSize: true } as const;
+  expect(conclude([quick, unknown("NoPanic", gap)])).toBe("none found");
+  expect(conclude([quick, unknown("NoPanic", gap, suspicion)])).toBe("unknown (suspicion)");
+  expect(conclude([quick, unknown("NoPanic", gap, omission)])).toBe("unknown");
+  expect(conclude([policies.main, unknown("NoPanic", gap)])).toBe("unknown");
+});
+
 const stopped = (...limits: SearchStatistics["stopReason"][]) =>
   buildRun([unknown()], { searches: limits.map((stopReason) => buildSearch({ stopReason })) });
 const sampled = (finding: Finding) =>

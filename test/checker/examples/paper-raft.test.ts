@@ -19,6 +19,24 @@ extendedTest("the paper's Raft passes the full check", async () => {
   expect((await checkPart(example, {})).verdict).toBe("pass");
 });
 
+extendedTest.for([
+  ["goes back by one entry after each rejection", "Math.min(index, rejectHint + 1)", "index"],
+  [
+    "sends one entry per append",
+    "older.length > 0 ? older : missing",
+    "[{ term: missing[0].term, last: peer.next }]",
+  ],
+] as const)("a port that %s passes the quick check", async ([, code, replacement]) => {
+  const port = edit(code, replacement, example);
+  const { verdict, results } = await checkPart(port, { quick: true, skip: ["RecoveryTime"] });
+  const ofLeader = results
+    .filter(({ property }) => property === "EventuallyStableLeader")
+    .map((result) => `${result.search.id}: ${result.verdict}`);
+  expect(verdict).toBe("pass");
+  expect(ofLeader).toContain("rejoin: none found");
+  expect(ofLeader).toContain("rejoin-2-behind: holds");
+});
+
 type Removal = [safeguard: string, code: string, replacement: string];
 
 extendedTest.for<Removal>([
