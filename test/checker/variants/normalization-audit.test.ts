@@ -124,6 +124,13 @@ describe("the audit", () => {
     );
   });
 
+  test("says how to select entries if an append takes the first run", () => {
+    const sendFirstRun: Change = ({ term, log }) => ({
+      sent: [buildMessage("MsgApp", { term, entries: log.runs.slice(0, 1) })],
+    });
+    expect(audit(sendFirstRun)).toMatch(/MsgApp\.entries.* do not count entries or runs/);
+  });
+
   test("names a message by its type", () => {
     const sendFixed: Change = ({ term }) => ({
       sent: [buildMessage("MsgApp", { term, commit: largeGap })],
