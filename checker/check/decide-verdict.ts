@@ -172,7 +172,7 @@ function decideIncomplete(task: Task, { reasons }: Undecided, run: MethodRun): D
 function describeWithAdvice(reason: Reason, { setup }: Task): string {
   if (reason.kind !== "capacity") return describeReason(reason);
   const { capacity } = setup.searchConfig.bounds;
-  return `${describeReason(reason)}. To allow more than ${capacity}, add --set capacity=${4 * capacity}`;
+  return `${describeReason(reason)}. To allow more than ${capacity}, check one scenario with --set capacity=${4 * capacity}`;
 }
 
 // A task that did not run to its end

@@ -194,5 +194,7 @@ slowTest("a full channel suggests a capacity above the one in effect", async () 
     delay: 1,
     properties: ["StepDowns:0"],
   });
-  expect(formatScreen(row)).toMatch(/^UNKNOWN .* more than 1, add --set capacity=4/);
+  expect(formatScreen(row)).toMatch(
+    /^UNKNOWN .* more than 1, check one scenario with --set capacity=4/,
+  );
 });
