@@ -143,11 +143,12 @@ async function detect(
       const before = process.cpuUsage();
       const results = await pool.execute(task, cancellation);
       const { user, system } = process.cpuUsage(before);
+      const violation = sortResults(results).find(isViolation);
       attempts.push({
         search: task.search.id,
-        isQuick: quickTasks.some((each) => isEqual(each, task)),
+        isQuick: quickTasks.some((each) => searchesAsFar(each, task, violation?.states ?? 0)),
         cpuSeconds: (user + system) / 1e6,
-        violation: sortResults(results).find(isViolation),
+        violation,
       });
       return results;
     } finally {
@@ -160,6 +161,16 @@ async function detect(
   const culprit = findCulprit(row);
   const detail = answer === "fail" ? culprit?.property : culprit?.reason?.split("\n")[0];
   return { answer, detail: detail ?? "", attempts };
+}
+
+/**
+ * Tests whether a task of `--quick` repeats one of the full check for so many states. It may give up earlier, and
+ * what its fallback would then find is not measured.
+ */
+function searchesAsFar(quick: Task, full: Task, states: number): boolean {
+  if (!quick.givesUpAtSize) return isEqual(quick, full);
+  const { givesUpAtSize, maxStates, ...rest } = quick;
+  return isEqual({ ...rest, maxStates: full.maxStates }, full) && states <= maxStates!;
 }
 
 /** The other tasks only compare a change with its base. */
