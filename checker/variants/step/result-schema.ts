@@ -8,6 +8,7 @@ import Type from "typebox";
 
 import type { RaftEvent } from "#model/raft/events.ts";
 import type { NodeInput, ReadIndexResult, RaftStepResult } from "#model/raft/inputs.ts";
+import { hasAscendingIndexes } from "#model/raft/log.ts";
 import { traitsOf, type Message } from "#model/raft/message.ts";
 import type {
   ReceivedVote,
@@ -282,10 +283,6 @@ function describeInvalidResult(error: ErrorObject, result: object): string {
   // The likely mistake is a synonym, such as `messages`, to which the most similar name is no guide.
   const field = JSON.stringify(error.params["additionalProperty"]);
   return `unknown field ${field}; expected the next state in "node" and the messages in "sent". A result may also have "events", "readStates", "panic" and "error".`;
-}
-
-function hasAscendingIndexes(start: number, runs: readonly LogEntryRun[]): boolean {
-  return runs.every(({ last }, i) => last > (runs[i - 1]?.last ?? start));
 }
 
 /**

@@ -204,9 +204,18 @@ test.for([
   ["a run without a term", [{ last: 7 }]],
   ["a list of terms", [3, 3]],
   ["a missing run", [undefined]],
-  ["runs out of order", [run(3, 9), run(4, 7)]],
+  ["a sparse list", new Array<never>(2)],
 ] as const)("appendEntries refuses %s", ([, entries]) => {
   expect(() => appendEntries(compacted, 6, entries as never)).toThrow(/list of runs such as/);
+});
+
+test.for([
+  ["runs out of order", [run(3, 9), run(4, 7)]],
+  ["an empty run", [run(3, 7), run(4, 7)]],
+  ["a run that ends at the index", [run(3, 6)]],
+  ["a count in place of the last index", [run(3, 1)]],
+] as const)("appendEntries refuses %s", ([, entries]) => {
+  expect(() => appendEntries(compacted, 6, entries)).toThrow(/must be above index/);
 });
 
 test("updateProgress changes one member, and refuses an unknown member or field", () => {
