@@ -170,9 +170,11 @@ function decideIncomplete(task: Task, { reasons }: Undecided, run: MethodRun): D
 
 /** The capacity of a channel grows with the delay, so a fixed number could be lower than the one in effect. */
 function describeWithAdvice(reason: Reason, { setup }: Task): string {
-  if (reason.kind !== "capacity") return describeReason(reason);
+  // `--set capacity` cannot be combined with `--from`.
+  if (reason.kind !== "capacity" || setup.variant.rollout !== undefined)
+    return describeReason(reason);
   const { capacity } = setup.searchConfig.bounds;
-  return `${describeReason(reason)}. To allow more than ${capacity}, check one scenario with --set capacity=${4 * capacity}`;
+  return `${describeReason(reason)}. To allow more than ${capacity}, use --set capacity=${4 * capacity}, which checks only one scenario`;
 }
 
 // A task that did not run to its end

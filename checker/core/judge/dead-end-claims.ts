@@ -69,9 +69,7 @@ export function judgeDeadlock(
     case "wayOut":
       return refute("time can pass, so there is no deadlock");
     case "bounded":
-      return refute(
-        `the search ended at the limit ${found.bound}, so what follows is undecided; raise that limit`,
-      );
+      return refute(`the search ended at the limit ${found.bound}, so what follows is undecided`);
     case "open":
       return doubtLargeDeadEnd();
     case "closed":

@@ -165,7 +165,7 @@ function explainDifference(actual: RaftStepResult, expected: RaftStepResult): st
   const problem = `the module's ${field} holds, or depends on, the value of a term or an index`;
 
   if (/^\w+\.entries\b/.test(field))
-    return `${problem} (select entries by comparing their terms or indexes, and do not count entries or runs)`;
+    return `${problem} (select runs by comparing their terms with the current term, and do not count entries or runs)`;
 
   const ownField = /\bown\.(\w+)/.exec(field)?.[1];
   if (ownField === undefined) return problem;

@@ -28,6 +28,9 @@ import type { MethodRun } from "#checker/core/findings/method.ts";
 import { describeReason, type Reason } from "#checker/core/findings/reasons.ts";
 import type { SearchStatistics } from "#checker/core/findings/search-statistics.ts";
 import { findProperty } from "#checker/core/properties/properties.ts";
+import { buildRollout } from "#checker/options/build-rollout.ts";
+import { resolveVariant } from "#checker/options/setup.ts";
+import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import { buildRow } from "#test/checker/check/support.ts";
 import { buildFixtureSetup } from "#test/support/builders.ts";
 import {
@@ -301,6 +304,16 @@ test("only a quick check gives up on a lag that renumbering cannot follow", () =
   expect(conclude([quick, unknown("NoPanic", gap, suspicion)])).toBe("unknown (suspicion)");
   expect(conclude([quick, unknown("NoPanic", gap, omission)])).toBe("unknown");
   expect(conclude([policies.main, unknown("NoPanic", gap)])).toBe("unknown");
+});
+
+test("a rollout is not advised to raise the capacity, which --from refuses", () => {
+  const full = unknown("NoPanic", { kind: "capacity", hits: 1 });
+  const advise = (variant: RaftVariant) =>
+    decide([{ ...policies.main, setup: { ...buildFixtureSetup(), variant } }, full]).reason;
+  expect(advise(resolveVariant("etcd-3.6"))).toContain("--set capacity");
+  expect(
+    advise(buildRollout(resolveVariant("etcd-3.5"), resolveVariant("etcd-3.6"))),
+  ).not.toContain("--set");
 });
 
 const stopped = (...limits: SearchStatistics["stopReason"][]) =>

@@ -195,6 +195,6 @@ slowTest("a full channel suggests a capacity above the one in effect", async () 
     properties: ["StepDowns:0"],
   });
   expect(formatScreen(row)).toMatch(
-    /^UNKNOWN .* more than 1, check one scenario with --set capacity=4/,
+    /^UNKNOWN .* more than 1, use --set capacity=4, which checks only one scenario/,
   );
 });
