@@ -42,6 +42,24 @@ import { isRaftEventFormattable } from "./result-schema.ts";
 const maxCachedTransitions = 50_000;
 
 /**
+ * The number of modules that may have a cache on one thread. A module is never unloaded, so a script that
+ * checks one after another would otherwise keep tens of megabytes for each.
+ */
+export const maxCachedModules = 8;
+
+/** For each module that has cached something, the function that empties its cache. The oldest comes first. */
+const cacheEmptiers = new Set<() => void>();
+
+/** Notes that a module uses its cache, and empties the oldest cache if there are too many. */
+function admitCache(emptyCache: () => void): void {
+  cacheEmptiers.add(emptyCache);
+  if (cacheEmptiers.size <= maxCachedModules) return;
+  const [emptyOldest] = cacheEmptiers;
+  cacheEmptiers.delete(emptyOldest!);
+  emptyOldest!();
+}
+
+/**
  * Creates the memoized transition function of a module. Each transition is checked for
  * determinism. If the search uses term normalization, each transition is also checked against the
  * assumptions of that reduction.
@@ -57,6 +75,11 @@ export function createCheckedVariantTransitions(
   const numberRules = memoizeByObject((rules: object) => numberContext(JSON.stringify(rules)));
   let audit = createStepAudit(module);
 
+  function emptyCache(): void {
+    cache.clear();
+    audit = createStepAudit(module);
+  }
+
   return (node, rawInput, rules, options) => {
     const input = rawInput.kind === "tick" ? { ...rawInput, fires: false } : rawInput;
     const context = `${numberRules(rules)} ${JSON.stringify(options)}`;
@@ -67,10 +90,8 @@ export function createCheckedVariantTransitions(
       addCoverage(cached.statements, cached.differs, cached.changesLog);
       return cached.outcomes;
     }
-    if (cache.size >= maxCachedTransitions) {
-      cache.clear();
-      audit = createStepAudit(module);
-    }
+    if (cache.size >= maxCachedTransitions) emptyCache();
+    admitCache(emptyCache);
 
     // Derive the seed from the transition, so that the audit does not depend on the search order.
     const seed = createHash("sha256").update(transition).digest().readUInt32BE();
