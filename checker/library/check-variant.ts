@@ -75,7 +75,7 @@ export async function check(
   variant: ModelConfig["variant"],
   options: CheckOptions = {},
 ): Promise<CheckResult> {
-  rejectMisplacedOptions(variant, options);
+  rejectSettingsAsOptions(options);
   validateVariant({ variant });
   const { property, signal, from, ...others } = validateOptions(
     parseTexts(options),
@@ -99,16 +99,9 @@ const validateOptions = createOptionsValidator("options", {
   signal: { type: "object", required: ["aborted"], description: "an AbortSignal" },
 });
 
-/** Says what to write instead, where the schema could only call a field unknown. */
-function rejectMisplacedOptions(variant: unknown, options: unknown): void {
-  if (isPlainObject(variant) && typeof variant["variant"] === "string")
-    throw new UsageError(
-      `check: expected the variant first, as in check("${variant["variant"]}", options).`,
-    );
-
+/** Points to `set`, where the schema could only call a field such as `partitions` unknown. */
+function rejectSettingsAsOptions(options: unknown): void {
   for (const [name, value] of Object.entries(isPlainObject(options) ? options : {})) {
-    if (name === "properties")
-      throw new UsageError('options: unknown field "properties"; did you mean "property"?');
     const isSetting = settingNames.includes(name) || name === "preVote";
     if (isSetting && !flagNames.some((flag) => flag === name))
       throw new UsageError(`options: unknown field "${name}"; write set: "${name}=${value}".`);

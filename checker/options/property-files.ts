@@ -8,7 +8,6 @@ import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import { isString, pick, uniqBy } from "es-toolkit";
 
 import {
-  describeRenaming,
   findProperty,
   propertyCatalog,
   propertyGroups,
@@ -62,8 +61,6 @@ export function resolveProperties(given: readonly string[]): Property[] {
   return [...names].map((name) => {
     const property = findProperty(name);
     if (property !== null) return property;
-    const renaming = describeRenaming(name);
-    if (renaming !== null) throw new UsageError(renaming);
     if (name.startsWith("RecoveryTime:"))
       throw new UsageError(
         `${name}: expected a positive duration with a unit, as in RecoveryTime:3s.`,

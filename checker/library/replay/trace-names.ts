@@ -2,7 +2,7 @@
 
 import { compact } from "es-toolkit";
 
-import { describeRenaming, findProperty } from "#checker/core/properties/properties.ts";
+import { findProperty } from "#checker/core/properties/properties.ts";
 import { findBuiltInVariant } from "#checker/options/variant-files.ts";
 import { joinRules } from "#checker/variants/loading/join-variants.ts";
 import { hasUserModule, mutantVariants } from "#checker/variants/mutants.ts";
@@ -36,8 +36,6 @@ export function findMisusedName({
     return `scenarioSettings.${field}: this is not the built-in scenario ${scenarioSettings.name}; expected another name.`;
   if (claim.propertyFile !== undefined && findProperty(claim.property) !== null)
     return `claim.propertyFile: ${claim.property} is a built-in property; expected no file.`;
-  const renaming = claim.propertyFile === undefined ? describeRenaming(claim.property) : null;
-  if (renaming !== null) return `claim.property: ${renaming}`;
   return null;
 }
 

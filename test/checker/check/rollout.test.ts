@@ -319,10 +319,10 @@ slowTest("a vote that an upgrade loses is found, shown, replayed and exported", 
   const task = { ...narrowed.tasks[0]!, properties: [culprit!.property] };
   expect(readAllResults(JSON.parse(JSON.stringify([culprit])), task)).toHaveLength(1);
 
-  // In a trace of 1.1.0, members could begin new.
+  // The model has no rollout in which members begin new.
   const scenarioSettings = { ...omit(trace.scenarioSettings, ["upgrades"]), oldMembers: [] };
   expect(() => parseTrace(JSON.stringify({ ...trace, scenarioSettings }))).toThrow(
-    /no longer replay/,
+    /members could begin new/,
   );
   expect(() => planForVariant(trace, resolveVariant("etcd-3.6"))).toThrow(/--from OLD/);
 });

@@ -46,7 +46,6 @@ test.for([
   ["check --scenario figure-8 --members 2", "requires 3 to 7 members"],
   ["check --property Luck", 'unknown property "Luck". Known values: safety'],
   ["check --property RecoveryTime:3", "a positive duration with a unit"],
-  ["check --property TransferSucceeds", "now called NoTransferTimeoutOrStaleTarget"],
   ["check --delay soon", "--delay: expected a number of ticks"],
   ["check --loss 0.1", "a number of messages"],
   ["check --max-seconds soon", "a positive duration, such as 90s"],
