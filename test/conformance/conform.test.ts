@@ -40,10 +40,8 @@ test("the model agrees with the first trace of each version, with and without Pr
   }
 });
 
-test("the model agrees with the hand-written schedules of membership changes and snapshots", () => {
-  expect(replayRecordingFiles([resolveFixture("hand-written.jsonl.gz")]).differences).toStrictEqual(
-    [],
-  );
+test("the model agrees with the scripted schedules of membership changes and snapshots", () => {
+  expect(replayRecordingFiles([resolveFixture("scripted.jsonl.gz")]).differences).toStrictEqual([]);
 });
 
 test("accepts the sample recording", (context) => {

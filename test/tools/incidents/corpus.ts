@@ -25,7 +25,7 @@ export interface Recording {
   /** The whole log of each member, in a file such as m1.log. */
   readonly logs: readonly RecordedLogFile[];
   readonly truth: Truth;
-  /** All that the recorder noted, or null if the incident was staged by hand. */
+  /** All that the recorder noted, or null if the incident was staged. */
   readonly scheduled: IncidentRecording | null;
 }
 

@@ -3,7 +3,7 @@
  * stopped, and which faults were in force. None of it comes from the analysis under test.
  *
  * A recording has one of two origins. record.ts follows a random schedule, and keeps a journal. Other
- * incidents are *staged* by hand, and come with a truth.json that has the fields of {@link StagedTruth}.
+ * incidents are *staged*, and come with a truth.json that has the fields of {@link StagedTruth}.
  */
 
 import {
