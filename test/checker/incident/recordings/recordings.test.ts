@@ -29,89 +29,6 @@ async function summarize(logs: readonly RecordedLogFile[]): Promise<string> {
   }
 }
 
-test.for([
-  ["timers-differ", /The timers are unequal/, /take over|handed over/],
-  ["prevote-mixed", /PreVote is enabled on elm and fir, but not on oak/, /timers are/],
-  ["cut-link", /cp1 can depose it.*Enable PreVote/s, /lost \d+ election/],
-  ["separate-wal", /more than an election problem/, /etcd exited.*etcd exited/s],
-  ["restored-alone", /cp1 was restored from a snapshot/, /PreVote/],
-  ["two-empty-last", /cp1 started without data/, /PreVote/],
-  [
-    "slow-first-election",
-    /no stable leader for at least 16\.4 s.*cp2 and cp3 could not reach cp1/s,
-    /no line shows|before the logs/,
-  ],
-  ["survivor-stopped", /No line names a leader after/, /Enable PreVote/],
-  ["next-log-missing", /m3 had no leader/, /no stable leader/],
-  [
-    "blocker-without-leader",
-    /restart m3 with the change as soon as.*wait until every member/s,
-    /Begin only when/,
-  ],
-  ["only-startup-lines", /cp1 and cp2 started, and found no leader/, /second cluster/],
-  [
-    "follower-still-cut-off",
-    /--pre-vote.*^Begin only when cp2 has a leader again.*^Before each restart, wait until every member is healthy/ms,
-    /do not show wh(ich|ether)/,
-  ],
-  [
-    "majority-loses-power",
-    /cp4 and cp5 had no leader for at least 24 s.*cp1 restarted.*cp2 started/s,
-    /do not show whether/,
-  ],
-  ["rejoin-without-its-log", /add the log of/, /rejoined|PreVote/],
-  ["replaced-under-its-name", /etcd exited: "discovery failed/, /several member IDs/],
-  ["pasted-stall", /An unidentified member .* 12\.1 s .*"slow fdatasync"/, /waited for its disk/],
-  ["expired-client-certificate", /client endpoint.*certificate has expired/, /no line shows/],
-  [
-    "partition-during-maintenance",
-    /cp5 had exited.*cp1 and cp2 lost contact with cp3 and cp4/s,
-    /cp5 closed/,
-  ],
-  ["member-hides-cluster", /^etcd 3\.5\.30: no stable leader for at least 17\.9 s/, /followed m1/],
-  ["exit-then-hung-leader", /no stable leader .*, until the logs end.*m2 had exited/s, /PreVote/],
-  ["restart-after-recovery", /no stable leader for at least 70 s after m1 rejoined/, /98 s/],
-  ["lone-voter-restarts", /m1 timed out and won/, /without winning/],
-  ["wording-before-3.1", /9 Raft lines are cut.* or in an unknown wording/, /leader/],
-  [
-    "leader-hangs-in-shutdown",
-    /no stable leader for at least 31 s.*m1 was stopped at 12:38:22/s,
-    /had exited/,
-  ],
-  ["hung-disk-then-reset", /do not show why m3 was silent/, /conflict|more than an election/],
-  [
-    "hung-disks-of-followers",
-    /heard from no quorum\.\nThe logs do not show why\./,
-    /still believed/,
-  ],
-  [
-    "saturated-uplink",
-    /no stable leader.*\nm2 heard nothing from the leader, m1/,
-    /m1 had no leader/,
-  ],
-  ["saturated-uplink-3.4", /m2 reached a higher term/, /rejoined|kept the others/],
-  [
-    "all-disks-slow",
-    /^.*\nThe leader, m1, waited for its disk for 3\.0 s\.\nMeanwhile m3 [^]* m1 ignored its vote[^]*why m1 and m2 had to wait/,
-    /The others|Enable PreVote|do not show/,
-  ],
-  ["added-voter", /196a012a84fd87bd had just been added/, /do not show/],
-  ["hung-disk-of-leader", /do not show why m2 was silent\. A hanging disk/, /add the log/],
-  ["hung-followers-killed", /do not show why\./, /PreVote/],
-  ["stall-then-partition", /m2 reported .* its disk for 1\.2 s/, /Find out why/],
-  ["leader-log-before-restart", /do not show why m1 was silent.*\nIf the log of m1/, /was stopped/],
-  ["leader-log-ends-early", /If the log of m2 goes on/, /To learn more/],
-  ["hung-disk-in-one-file", /do not show why m1 was silent.*unidentified member/s, /add the/],
-  ["one-dead-one-hung", /do not show why\..*m3 could not reach m1/s, /PreVote/],
-  ["deposed-without-its-log", /no stable leader for at least 1\.6 s/, /PreVote/],
-  ["oom-leader", /cp3 restarted 4 times\./, /more than an election/],
-  ["voter-never-started", /had just been added/, /do not show why/],
-] as const)("%s: %s", async ([name, expected, unwanted]) => {
-  const answer = await summarize(findSituation(name));
-  expect(answer).toMatch(expected);
-  expect(answer).not.toMatch(unwanted);
-});
-
 test("an outage that only the starts reveal is dated from the loss of the quorum", async () => {
   const { logs } = readCorpus().find(({ name }) => name === "powertogether-3.4")!;
   const { outages, explained } = await explainLogs(logs);
@@ -168,7 +85,7 @@ extendedTest("shorter timers are not advised if a hanging disk may be the cause"
   expect(remedies!.fix).toBeNull();
 });
 
-slowTest("each situation gets the answer that was reviewed", async () => {
+test("each situation gets the answer that was reviewed", async () => {
   const answers = [];
   for (const [name, logs] of Object.entries(readSituations()))
     answers.push(`# ${name}\n${await summarize(logs)}\n`);
