@@ -6,6 +6,7 @@ import { dirname, join } from "node:path";
 import { expect, test } from "vitest";
 
 import { repositoryRoot } from "#test/support/repository.ts";
+import { listFields, type Schema } from "#test/support/schema-fields.ts";
 import {
   documentPaths,
   listRelativeLinks,
@@ -113,23 +114,6 @@ test("every npm script that a document names exists", () => {
       expect(name in scripts, `${path}: ${name}`).toBe(true);
   }
 });
-
-interface Schema {
-  readonly properties?: Readonly<Record<string, Schema>>;
-  readonly patternProperties?: Readonly<Record<string, Schema>>;
-  readonly items?: Schema;
-  readonly anyOf?: readonly Schema[];
-}
-
-/** Returns the dotted path of every field. Array indexes and the keys of maps are left out. */
-function listFields({ properties = {}, patternProperties = {}, items, anyOf = [] }: Schema) {
-  const fields: string[] = [];
-  for (const [name, schema] of Object.entries(properties))
-    fields.push(name, ...listFields(schema).map((field) => `${name}.${field}`));
-  for (const schema of [...Object.values(patternProperties), ...anyOf, items])
-    if (schema !== undefined) fields.push(...listFields(schema));
-  return fields;
-}
 
 test("the reference has a row for every field of a scenario, and for no other", () => {
   const schema = JSON.parse(readDocument("traces/schema/scenario-file.json")) as Schema;

@@ -1,19 +1,37 @@
 /** Keeps the files in traces/schema current, and checks that documents lead an editor to them. */
 
-import { readdirSync, readFileSync } from "node:fs";
+import { existsSync, readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 import { pathToFileURL } from "node:url";
 
 import { Ajv2020 } from "ajv/dist/2020.js";
+import { difference } from "es-toolkit";
 import { format } from "prettier";
 import { expect, test } from "vitest";
 
 import { schemasByFormat, toPublishedSchema } from "./schemas.ts";
 import { serializeQuorateDocument } from "#traces/format/write.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
+import { listFields, type Schema } from "#test/support/schema-fields.ts";
 import { toyLassoTrace } from "./toy-traces.ts";
 
 const directory = join(repositoryRoot, "traces", "schema");
+
+/** Returns the fields that a schema has lost without a new version, by which a script could notice that. */
+function listSilentlyRemovedFields(before: Schema, after: Schema): string[] {
+  const versionOf = (schema: Schema) => schema.properties?.["version"]?.const;
+  if (versionOf(before) !== versionOf(after)) return [];
+  return difference(listFields(before), listFields(after));
+}
+
+test("a field can be renamed only together with a new version", () => {
+  const createSchema = (version: number, field: string): Schema => ({
+    properties: { version: { const: version }, rows: { items: { properties: { [field]: {} } } } },
+  });
+  const before = createSchema(1, "story");
+  expect(listSilentlyRemovedFields(before, createSchema(1, "text"))).toEqual(["rows.story"]);
+  expect(listSilentlyRemovedFields(before, createSchema(2, "text"))).toEqual([]);
+});
 
 test("the schema files are current", async () => {
   const names: string[] = [];
@@ -21,6 +39,10 @@ test("the schema files are current", async () => {
     const name = (schema as { $id?: string }).$id!;
     const path = join(directory, name);
     const json = JSON.stringify(toPublishedSchema(schema));
+    // This precedes the snapshot, so that `-u` cannot drop a field either.
+    const saved = JSON.parse(existsSync(path) ? readFileSync(path, "utf8") : "{}") as Schema;
+    const removed = listSilentlyRemovedFields(saved, JSON.parse(json) as Schema);
+    expect(removed, `raise the version of ${name}`).toEqual([]);
     await expect(await format(json, { parser: "json", printWidth: 160 })).toMatchFileSnapshot(path);
     names.push(name);
   }

@@ -28,7 +28,7 @@ export const parseByFormat = (format: string, text: string): Result<unknown> =>
 
 /**
  * Returns a schema as traces/schema has it. The sources list every field that this release writes, but
- * the published schema of an output must also accept those of later releases. That of a hand-written
+ * the published schema of an output must also accept those of later releases. That of a user's
  * file, which may omit `format`, stays strict.
  */
 export function toPublishedSchema(schema: DocumentSchema): unknown {
