@@ -2,7 +2,7 @@ import { uniformFloat32 } from "pure-rand/distribution/uniformFloat32";
 import { uniformInt } from "pure-rand/distribution/uniformInt";
 import { xoroshiro128plus } from "pure-rand/generator/xoroshiro128plus";
 
-/** The probabilities of the random searches, in percent. Finer tuning found no more bugs. */
+/** The probabilities of the random searches, in percent. Their exact values matter little. */
 export const [rarely, sometimes, usually] = [20, 50, 80];
 
 /** Makes pseudorandom choices that depend only on a 32-bit seed. */
