@@ -38,6 +38,8 @@ export const createDocumentSchema = <
       $schema: Type.Optional(Type.String()),
       format: Type.Literal(format),
       version: Type.Literal(version),
+      /** Shows quorate whether a file that it saved has been edited since. Readers ignore it. */
+      checksum: Type.Optional(Type.String()),
       /** The release that wrote the document. */
       quorateVersion: Type.Optional(nameSchema),
       ...fields,

@@ -22,15 +22,11 @@ import { isViolation, sortResults, type Result, type Row } from "#checker/check/
 import { findCulprit } from "#checker/check/decide-answer.ts";
 import { eventuallyRecovers } from "#checker/core/properties/recovery.ts";
 import type { Trace } from "#traces/format/documents.ts";
-import {
-  isReportFile,
-  removeReportFile,
-  sanitizeFileName,
-  saveReportFiles,
-  serializeQuorateDocument,
-} from "#traces/format/write.ts";
+import { sanitizeFileName, serializeQuorateDocument } from "#traces/format/write.ts";
 import { withEvents } from "#traces/render/counterexample.ts";
 import type { ReportPageOptions } from "#traces/render/html/page-data.ts";
+import type { OutputFolder } from "#traces/save/output-folder.ts";
+import { isOwnFile, removeOwnFile, saveFile } from "#traces/save/save-files.ts";
 import { toSharedPath } from "#traces/util/shared-path.ts";
 import { findComparison } from "./comparison.ts";
 import { buildReport } from "./json.ts";
@@ -43,8 +39,6 @@ type RenderTracePage = (trace: Trace, options?: ReportPageOptions) => Promise<st
 /** Every name that a check can write. */
 const checkFileName =
   /^(index\.html|report\.json|junit\.xml|trace\.json|(row-\d+-)?(worse\.(html|json)|stuck\.json)|row-\d+\.json|row-\d+(-loop-\d+)?\.html)$/;
-
-export const namesTraceFile = (out: string): boolean => /\.json$/i.test(out);
 
 /** Returns a path such as traces-out/etcd-3.4-vs-etcd-3.5. */
 export function nameDirectory(rows: readonly { readonly question: Question }[]): string {
@@ -91,16 +85,57 @@ export const serializeTrace = (trace: Trace, directory?: string): string =>
 /** @throws UsageError if the file cannot be written, or one that is not quorate's is in the way. */
 export function saveTrace(trace: Trace, path: string): SavedFiles {
   const [directory, name] = [dirname(path), basename(path)];
-  saveReportFiles(directory, new Map([[name, serializeTrace(trace, directory)]]));
+  saveFile(path, serializeTrace(trace, directory));
   return { directory, traces: new Map([[trace, name]]) };
+}
+
+/**
+ * Saves only the page that a directory would get as index.html.
+ *
+ * @throws UsageError if the file cannot be written, or one that is not quorate's is in the way.
+ */
+export async function savePage(
+  rows: readonly Row[],
+  path: string,
+  renderTrace: RenderTracePage,
+): Promise<SavedFiles> {
+  const trace = rows.length === 1 ? findCounterexample(rows[0]!) : undefined;
+  saveFile(path, await (trace ? renderTrace(trace) : renderResults(rows, new Map())));
+  return { directory: dirname(path), page: basename(path), traces: new Map() };
 }
 
 /** @throws UsageError if a file cannot be written, or one that is not quorate's is in the way. */
 export async function saveDirectory(
   rows: readonly Row[],
-  directory: string,
+  folder: OutputFolder,
   renderTrace: RenderTracePage,
+  elapsedMs?: number,
 ): Promise<SavedFiles> {
+  const { traces, pages } = nameFiles(rows);
+  const locateFiles = (directory: string) => ({ directory, page: "index.html", traces });
+
+  let texts = new Map<string, string>();
+  await folder.save(async (directory) => {
+    texts = await renderPages(rows, { traces, pages }, directory, renderTrace);
+    for (const [trace, name] of traces) texts.set(name, serializeTrace(trace, directory));
+    // The folder gets shared and moved, so its own report does not say where it was.
+    const report = omit(buildReport(rows, locateFiles(directory)), ["traceDirectory"]);
+    texts.set("report.json", serializeQuorateDocument(report, directory));
+    return texts.set("junit.xml", formatJunitReport(rows, elapsedMs));
+  });
+
+  const others = listCheckFiles(folder.path).filter((name) => !texts.has(name));
+  const earlier = others.filter((name) => isOwnFile(join(folder.path, name)));
+  return { ...locateFiles(folder.path), earlier };
+}
+
+/** The name of each trace's JSON and page. A trace can have either or both. */
+interface FileNames {
+  readonly traces: ReadonlyMap<Trace, string>;
+  readonly pages: ReadonlyMap<Trace, string>;
+}
+
+function nameFiles(rows: readonly Row[]): FileNames {
   const traces = new Map<Trace, string>();
   const main = selectTrace(rows);
   if (main !== undefined) traces.set(main, "trace.json");
@@ -128,30 +163,31 @@ export async function saveDirectory(
     for (const [j, loop] of loops.entries()) pages.set(loop, `${stem}-loop-${j + 1}.html`);
     pages.set(trace, rows.length === 1 ? "index.html" : `${stem}.html`);
   }
+  return { traces, pages };
+}
 
+async function renderPages(
+  rows: readonly Row[],
+  { traces, pages }: FileNames,
+  directory: string,
+  renderTrace: RenderTracePage,
+): Promise<Map<string, string>> {
   const texts = new Map<string, string>();
-  for (const [trace, name] of traces) texts.set(name, serializeTrace(trace, directory));
   for (const [trace, name] of pages) {
     const json = traces.get(trace);
     const jsonPath = json && toSharedPath(join(directory, json));
     const openingStep = rows.map(findComparison).find((each) => each?.trace === trace)?.comparison!
       .firstStep;
-    texts.set(name, await renderTrace(trace, { jsonPath, openingStep }));
+    const links = name === "index.html" ? [] : [{ text: "← Results", href: "index.html" }];
+    texts.set(name, await renderTrace(trace, { jsonPath, openingStep, links }));
   }
-  if (!texts.has("index.html")) {
-    const { renderResultPage } = await import("./page.tsx");
-    texts.set("index.html", await renderResultPage(rows, pages));
-  }
+  if (!texts.has("index.html")) texts.set("index.html", await renderResults(rows, pages));
+  return texts;
+}
 
-  const saved = { directory, page: "index.html", traces };
-  // The folder gets shared and moved, so its own report does not say where it was.
-  const report = omit(buildReport(rows, saved), ["traceDirectory"]);
-  texts.set("report.json", serializeQuorateDocument(report, directory));
-  texts.set("junit.xml", `${formatJunitReport(rows)}\n`);
-  saveReportFiles(directory, texts);
-
-  const others = listCheckFiles(directory).filter((name) => !texts.has(name));
-  return { ...saved, earlier: others.filter((name) => isReportFile(join(directory, name))) };
+async function renderResults(rows: readonly Row[], pages: FileNames["pages"]): Promise<string> {
+  const { renderResultPage } = await import("./page.tsx");
+  return await renderResultPage(rows, pages);
 }
 
 /**
@@ -160,7 +196,7 @@ export async function saveDirectory(
  * @throws UsageError if a file cannot be removed.
  */
 export function clearDirectory(directory: string): void {
-  for (const name of listCheckFiles(directory)) removeReportFile(join(directory, name));
+  for (const name of listCheckFiles(directory)) removeOwnFile(join(directory, name));
 }
 
 function listCheckFiles(directory: string): string[] {

@@ -3,7 +3,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
-import { attempt } from "es-toolkit";
+import { attemptAsync } from "es-toolkit";
 
 import { defaultMaxSeconds, startLimits } from "#checker/check/executors/default-limits.ts";
 import { ThreadPool } from "#checker/check/executors/threads.ts";
@@ -23,11 +23,12 @@ import {
 } from "#checker/incident/report/traces.ts";
 import type { Incident } from "#checker/incident/types.ts";
 import { exitCodes } from "#checker/check/decide-answer.ts";
-import { saveReportFiles, serializeQuorateDocument } from "#traces/format/write.ts";
+import { serializeQuorateDocument } from "#traces/format/write.ts";
 import type { LogHistory } from "#traces/logs/history/history.ts";
 import type { LogSource } from "#traces/logs/files/sources.ts";
 import { parseMemberAlias } from "#traces/logs/parse/member-names.ts";
 import { readLogs } from "#traces/logs/parse/read-logs.ts";
+import { OutputFolder } from "#traces/save/output-folder.ts";
 import { formatList } from "#traces/util/format.ts";
 import { resolvePackageFile } from "#traces/util/package-files.ts";
 import { unwrapOrThrowUsageError } from "#traces/util/usage-error.ts";
@@ -36,7 +37,7 @@ export interface IncidentCommandOptions extends AnalysisOptions {
   /** The names that the user gave to members, each as NAME=ID. */
   readonly member: readonly string[];
   /** The directory for the report, or false to write no file. */
-  readonly out: string | false;
+  readonly out?: string | false;
   readonly format: "text" | "json";
   readonly maxSeconds?: number;
   readonly quiet?: boolean;
@@ -53,20 +54,22 @@ export async function runIncident(
   out: (text: string) => void,
   note = out,
 ): Promise<number> {
-  const { out: directory, format } = options;
+  const { out: directory = join("traces-out", "incident"), format } = options;
+  const isDefault = options.out === undefined;
+  const folder = directory === false ? null : new OutputFolder(directory, { isDefault });
   const { history, limits } = await readInput(paths, options);
 
-  const { incident, writeError } = await explainAndCompare(history, options, limits, out);
+  const { incident, writeError } = await explainAndCompare(history, options, limits, folder, out);
   const { report } = incident;
   if (format === "json") out(serializeQuorateDocument(report).trimEnd());
   else if (report.match !== null || report.steps.length > 0) out(`\n${formatModelResults(report)}`);
 
   if (writeError !== null) throw writeError;
-  if (directory !== false) {
-    const stale = await savePages(incident, directory);
-    if (format === "text") out(`\n${formatPaths(incident, directory)}`);
+  if (folder !== null) {
+    const stale = await savePages(incident, folder);
+    if (format === "text") out(`\n${formatPaths(incident, folder.path)}`);
     if (stale.length > 0)
-      note(`${directory} also has files of an earlier report: ${formatList(stale)}.`);
+      note(`${folder.path} also has files of an earlier report: ${formatList(stale)}.`);
   }
   return exitCodes[judgeIncident(report)];
 }
@@ -91,6 +94,7 @@ async function explainAndCompare(
   history: LogHistory,
   options: IncidentCommandOptions,
   limits: Limits,
+  folder: OutputFolder | null,
   out: (text: string) => void,
 ) {
   const progress = createProgressReporter(options.quiet);
@@ -104,7 +108,7 @@ async function explainAndCompare(
     pool.warmUp(2);
     const explained = await explainIncident(history, options, limits);
     if (options.format === "text") out(formatExplanation(explained.report));
-    const [writeError] = attempt<void, Error>(() => saveTrace(explained, options.out));
+    const [writeError] = await attemptAsync<void, Error>(() => saveTrace(explained, folder));
 
     // After Ctrl-C, the rows that are still open are unknown, and the report is written all the same.
     const incident = await runInterruptibly((signal) => {
@@ -124,23 +128,28 @@ function readExample(): LogSource {
   return { name, text: readFileSync(resolvePackageFile(`traces/examples/${name}`), "utf8") };
 }
 
-function saveTrace(incident: Incident, directory: string | false): void {
+async function saveTrace(incident: Incident, folder: OutputFolder | null): Promise<void> {
+  if (incident.match !== null) await folder?.save((directory) => renderTrace(incident, directory));
+}
+
+function renderTrace(incident: Incident, directory: string): Map<string, string> {
   const trace = listTraces(incident).get(traceNames.match);
-  if (trace === undefined || directory === false) return;
-  saveReportFiles(directory, new Map([[fileNames.trace, serializeTrace(trace, directory)]]));
+  return new Map(trace && [[fileNames.trace, serializeTrace(trace, directory)]]);
 }
 
 /** Nothing is deleted, so this returns the files that could be mistaken for a part of the new report. */
-async function savePages(incident: Incident, directory: string): Promise<string[]> {
+async function savePages(incident: Incident, folder: OutputFolder): Promise<string[]> {
   // The explanation should not have to wait until the pages' code is loaded.
   const { renderReportFiles } = await import("#checker/incident/report/files.tsx");
   const { renderTracePage } = await import("#checker/playground/page.ts");
-  const files = await renderReportFiles(incident, directory, renderTracePage);
-  saveReportFiles(directory, files);
 
-  const isCurrent = (name: string) =>
-    files.has(name) || (name === fileNames.trace && incident.match !== null);
-  return readdirSync(directory).filter((name) => isReportFileName(name) && !isCurrent(name));
+  let files = new Map<string, string>();
+  await folder.save(async (directory) => {
+    const pages = await renderReportFiles(incident, directory, renderTracePage);
+    files = new Map([...renderTrace(incident, directory), ...pages]);
+    return files;
+  });
+  return readdirSync(folder.path).filter((name) => isReportFileName(name) && !files.has(name));
 }
 
 function formatPaths({ match }: Incident, directory: string): string {

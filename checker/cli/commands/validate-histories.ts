@@ -11,8 +11,9 @@ import {
   hashForFileName,
   sanitizeFileName,
   serializeQuorateDocument,
-  saveReportFiles,
 } from "#traces/format/write.ts";
+import { classifyDestination } from "#traces/save/destination.ts";
+import { saveFile } from "#traces/save/save-files.ts";
 import {
   isSkippedFile,
   readClientHistory,
@@ -61,7 +62,11 @@ export async function validateClientHistories(
 ): Promise<number> {
   const run: HistoryRun = { files, logs, startMs: Date.now(), results: [], errors: [] };
   const isText = options.format === "text";
-  for (const file of files.filter((own) => !isSkippedFile(own))) {
+  const histories = files.filter((file) => !isSkippedFile(file));
+  if (options.out && classifyDestination(options.out) === "html" && histories.length > 1)
+    throw new UsageError(`--out ${options.out}: there are several histories; expected a folder.`);
+
+  for (const file of histories) {
     const checked = await checkFile(file, options, run.errors);
     if (checked === null) continue;
     run.results.push(checked.result);
@@ -159,18 +164,19 @@ export function listSkipNotes(files: readonly ClassifiedFile[]): string[] {
   });
 }
 
-/** Saves the HTML timeline under a name that is unique to the history, and returns its path. */
+/** Saves the HTML timeline, and returns its path. In a folder, its name is unique to the history. */
 async function saveTimeline(
   history: ClientHistory,
   result: LinearizabilityResult,
-  directory: string,
+  out: string,
 ): Promise<string> {
   const { renderClientHistoryPage } = await import("#checker/jepsen/render/client-history.tsx");
   const name = `${sanitizeFileName(basename(history.file))}.${hashForFileName(history)}.html`;
   const shared = hideLocalPaths(result, [history.file]);
   const page = await renderClientHistoryPage({ ...history, file: shared.file }, shared);
-  saveReportFiles(directory, new Map([[name, page]]));
-  return join(directory, name);
+  const path = classifyDestination(out) === "html" ? out : join(out, name);
+  saveFile(path, page);
+  return path;
 }
 
 function formatResult({ nemesis }: ClientHistory, result: LinearizabilityResult): string {

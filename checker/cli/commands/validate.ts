@@ -7,7 +7,7 @@ import { Option, type Command } from "commander";
 
 import { defaultMaxSeconds } from "#checker/check/executors/default-limits.ts";
 import { dataTypeNames } from "#checker/jepsen/schema.ts";
-import { UsageError } from "#traces/util/usage-error.ts";
+import { parseDestination } from "#traces/save/destination.ts";
 import {
   addLogOptions,
   createFormatOption,
@@ -32,7 +32,7 @@ export function addValidateLogsCommand(
     .option("--independent", "read a history's values as [key value] (default: inferred)")
     .option("--no-independent", "do not read them as [key value]")
     .option("--initial-value <edn>", 'first value of each key (default: nil, or "" for kv)')
-    .option("--out <dir>", "write the timeline of each history to this directory")
+    .option("--out <path>", "a folder for the timeline of each history, or a .html file for one")
     .option("--max-states <n>", "state limit for each history", createIntegerParser(1))
     .option(
       "--max-seconds <time>",
@@ -41,8 +41,8 @@ export function addValidateLogsCommand(
     )
     .addOption(createFormatOption("text", "json"))
     .action(async (paths: string[], options: ValidateLogsCommandOptions, command: Command) => {
-      if (command.getOptionValue("out") === "-")
-        throw new UsageError("--out -: expected a directory.");
+      const destination = command.getOptionValue("out") as string | undefined;
+      if (destination !== undefined) parseDestination(destination, ["html"]);
       // Other commands need no parser of logs or histories, so those are loaded on demand.
       const { validateFiles } = await import("./validate-run.ts");
       setExitCode(await validateFiles(paths, options, out, listGivenFlags(command)));

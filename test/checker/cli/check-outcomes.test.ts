@@ -68,7 +68,7 @@ test.for([
   const { code } = await runWithoutDefaults("check", "--scenario=rejoin", "--quiet", flag);
   expect(code).toBe(0);
   expect(clear.mock.calls.flat()).toEqual(cleared);
-  expect(save.mock.calls.map(([, directory]) => directory)).toEqual(written);
+  expect(save.mock.calls.map(([, folder]) => folder.path)).toEqual(written);
 });
 
 test("a check that ends in an error leaves no earlier answer in the default directory", async () => {
@@ -93,7 +93,7 @@ test.for([
 );
 
 test.for([
-  ["--out a.HTML", "expected a directory"],
+  ["--out a.LOG", "expected a folder, a .html file, a .json file or -"],
   ["--out junit.xml", "--format junit > junit.xml"],
   ["--format junit --out a.XML", "--format junit > a.XML"],
   ["--json --out report.json", "--json > report.json"],

@@ -76,7 +76,7 @@ test.for<[string, string, string[], Result[]]>([
   [
     "a b c",
     ".",
-    ["replay-1.trace.json", "replay-3.trace.json"],
+    ["replay-1.html", "replay-1.trace.json", "replay-3.html", "replay-3.trace.json"],
     [livelock, stable, { ...livelock, trace: example }],
   ],
 ])("replay %s --out %s saves and names %j", async ([args, path, names, results], context) => {
@@ -85,7 +85,7 @@ test.for<[string, string, string[], Result[]]>([
   const { out } = await replay(args, "--out", join(directory, path));
   expect(readdirSync(directory).toSorted()).toEqual(names);
   expect(out.match(/(?<=^Trace {4}).*/gm) ?? []).toEqual(
-    names.map((name) => join(directory, name)),
+    names.filter((name) => name.endsWith(".json")).map((name) => join(directory, name)),
   );
 });
 
@@ -122,7 +122,7 @@ test.for([
 });
 
 test.for([
-  ["a --out -", "expected a .json file or a directory"],
+  ["a --out -", "expected a folder, a .html file or a .json file"],
   ["a b --out mine.json", "there are several traces"],
   ["harmless harmless", "no trace claims a violation"],
   ["cut", "cut: "],

@@ -8,6 +8,7 @@ import { checkPart, formatScreen } from "#test/checker/variants/designs.support.
 import { findCase } from "#test/support/corpus.ts";
 import { extendedTest } from "#test/support/suite.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
+import { OutputFolder } from "#traces/save/output-folder.ts";
 
 const part = { row: "after-faults", property: "EventuallyRecovers" };
 
@@ -27,8 +28,10 @@ extendedTest("a suspicion shows a short execution that claims nothing", async (c
 
   const copy = structuredClone(trace);
   const other = { ...outcome, results: [{ ...outcome.culprit!, trace: copy }] };
-  const saved = await saveDirectory([outcome, other], createTempDirectory(context), () =>
-    Promise.resolve(""),
+  const saved = await saveDirectory(
+    [outcome, other],
+    new OutputFolder(createTempDirectory(context)),
+    () => Promise.resolve(""),
   );
   expect([...saved.traces.values()]).toEqual(["trace.json", "row-2.json"]);
 });
@@ -43,7 +46,7 @@ extendedTest("a way out that needs great luck is mentioned, and saved", async (c
   // This module is slow only after a snapshot, so a trace without one would not lead to its weakness.
   expect(JSON.stringify(trace.steps.map(({ action }) => action))).toContain("MsgSnap");
 
-  const saved = await saveDirectory([outcome], createTempDirectory(context), () =>
+  const saved = await saveDirectory([outcome], new OutputFolder(createTempDirectory(context)), () =>
     Promise.resolve(""),
   );
   expect(saved.traces.get(trace)).toBe("trace.json");

@@ -7,11 +7,8 @@ import { join } from "node:path";
 import fc from "fast-check";
 import { expect, test } from "vitest";
 
-import {
-  serializeQuorateDocument,
-  sanitizeFileName,
-  writeFilesAtomic,
-} from "#traces/format/write.ts";
+import { serializeQuorateDocument, sanitizeFileName } from "#traces/format/write.ts";
+import { writeFilesAtomic } from "#traces/save/atomic.ts";
 import { toyLassoTrace } from "./toy-traces.ts";
 import { matchUsageError } from "#test/support/assertions.ts";
 import { createSeededFastCheckOptions } from "#test/support/seeded.ts";

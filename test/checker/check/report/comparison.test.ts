@@ -13,6 +13,7 @@ import { listSearchLines } from "#checker/check/report/search-lines.ts";
 import { formatCheckScreen } from "#checker/cli/output/check-screen.ts";
 import type { Difference } from "#checker/methods/comparison/figures.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
+import { OutputFolder } from "#traces/save/output-folder.ts";
 import { buildRow, compare, mine, moveTo, passing, readExample, searched } from "./rows.ts";
 
 const differ = (
@@ -108,7 +109,7 @@ test("the page has a row for each case, the losses first, and links the run with
   const differences = [gain, loss, smallLoss, { ...smallLoss, description: loss.description }];
   const besideBase = [{ ...compared(differences), trace: readExample("incident") }];
   const rows = [{ ...buildRow(mine, passing), besideBase }];
-  const saved = await saveDirectory(rows, directory, (_, options) =>
+  const saved = await saveDirectory(rows, new OutputFolder(directory), (_, options) =>
     Promise.resolve(`opens at ${options?.openingStep}`),
   );
 

@@ -8,7 +8,6 @@ import { expect, test } from "vitest";
 import {
   clearDirectory,
   nameDirectory,
-  namesTraceFile,
   saveDirectory,
   saveTrace,
   selectTrace,
@@ -24,6 +23,7 @@ import { parseDocument } from "#traces/format/read.ts";
 import { serializeQuorateDocument } from "#traces/format/write.ts";
 import { readInputFile } from "#traces/util/files.ts";
 import { toSharedPath } from "#traces/util/shared-path.ts";
+import { OutputFolder } from "#traces/save/output-folder.ts";
 import {
   buildRow,
   compare,
@@ -67,15 +67,6 @@ test("a variant's name cannot lead out of the directory", () => {
   expect(dirname(nameDirectory([buildRow({ ...mine, name: "../a/b" }, [])]))).toBe("traces-out");
 });
 
-test.for([
-  ["out/a.json", true],
-  ["A.JSON", true],
-  ["a.json/out", false],
-  ["out-json", false],
-] as const)("--out %s names a trace file: %s", ([out, expected]) => {
-  expect(namesTraceFile(out)).toBe(expected);
-});
-
 test("the trace of an undecided result comes before a worst case, but after a counterexample", () => {
   const trace = readExample("prevote");
   const row = buildRow(mine, [oneRound, undecided("StepDowns", { trace }), undecided("NoPanic")]);
@@ -94,7 +85,7 @@ test("the suspected execution of each row is saved, without a page", async (cont
   const claim = { kind: "walk", property: "EventuallyRecovers" } as const;
   const suspect = () =>
     buildRow(mine, [undecided(claim.property, { cause: "suspicion", trace: { ...short, claim } })]);
-  await saveDirectory(compare(suspect(), suspect()), directory, renderTrace);
+  await saveDirectory(compare(suspect(), suspect()), new OutputFolder(directory), renderTrace);
   expect(readdirSync(directory)).toEqual([
     "index.html",
     "junit.xml",
@@ -109,7 +100,7 @@ test("each loop has a page, and a page names its JSON if that was saved", async 
   const row = buildRow(mine, [withPicture(failure, short, { ...short })]);
   const saved = await saveDirectory(
     [row],
-    directory,
+    new OutputFolder(directory),
     async (_, options) => options?.jsonPath ?? "none",
   );
 
@@ -135,7 +126,7 @@ test("a check lists the earlier files of any row or loop, and clearing removes t
   writeFileSync(join(directory, "row-10.json"), serializeTrace(short));
 
   const failing = [buildRow(mine, [failure])];
-  const { earlier } = await saveDirectory(failing, directory, async () => page);
+  const { earlier } = await saveDirectory(failing, new OutputFolder(directory), async () => page);
   expect(earlier).toEqual(["row-1-loop-10.html", "row-10.html", "row-10.json"]);
   clearDirectory(directory);
   expect(readdirSync(directory)).toEqual(["my-row-1.html", "row-1.html.html"]);
@@ -149,7 +140,7 @@ test("a single trace is saved under its name, and without a page", (context) => 
 
 test("the page of a failing check is its counterexample", async (context) => {
   const directory = createTempDirectory(context);
-  await saveDirectory([buildRow(mine, livelocking)], directory, renderTrace);
+  await saveDirectory([buildRow(mine, livelocking)], new OutputFolder(directory), renderTrace);
   expect(readdirSync(directory)).toEqual(["index.html", "junit.xml", "report.json", "trace.json"]);
   expect(readFileSync(join(directory, "index.html"), "utf8")).toBe("a page of a lasso");
 });
@@ -157,7 +148,10 @@ test("the page of a failing check is its counterexample", async (context) => {
 test("the page and the JSON of a comparison lead to each row's own counterexample", async (context) => {
   const directory = createTempDirectory(context);
   const read = (name: string) => readFileSync(join(directory, name), "utf8");
-  const report = buildReport(rows, await saveDirectory(rows, directory, renderTrace));
+  const report = buildReport(
+    rows,
+    await saveDirectory(rows, new OutputFolder(directory), renderTrace),
+  );
 
   expect(readdirSync(directory)).toEqual([
     "index.html",
@@ -189,20 +183,24 @@ test("the page and the JSON of a comparison lead to each row's own counterexampl
   expect(parseDocument(checkReportSchema, read("report.json"))).toMatchObject({
     value: withoutPath,
   });
-  expect(read("junit.xml")).toContain('<testcase classname="mine" name="NoPanic">');
+  expect(read("junit.xml")).toContain('<testcase classname="mine" name="NoPanic" ');
 });
 
 test("clearing removes the files of a check, but no input and no file of the user", async (context) => {
   const directory = createTempDirectory(context);
   const locate = (name: string) => join(directory, name);
-  await saveDirectory(rows, directory, () => renderResultPage(rows, new Map()));
+  await saveDirectory(rows, new OutputFolder(directory), () => renderResultPage(rows, new Map()));
   for (const name of ["kept.json", "row-4.json"]) saveTrace(panic.trace!, locate(name));
   readInputFile(locate("row-4.json"));
   writeFileSync(locate("row-5.html"), "<!doctype html>");
   writeFileSync(locate("row-6.json"), serializeQuorateDocument({ format: "quorate-scenario" }));
   mkdirSync(locate("row-7.json"));
 
-  const { earlier } = await saveDirectory([buildRow(mine, [safe])], directory, renderTrace);
+  const { earlier } = await saveDirectory(
+    [buildRow(mine, [safe])],
+    new OutputFolder(directory),
+    renderTrace,
+  );
   expect(earlier).toEqual(["row-2.html", "row-3.html", "row-3.json", "row-4.json", "trace.json"]);
 
   clearDirectory(directory);
@@ -217,7 +215,8 @@ test("clearing removes the files of a check, but no input and no file of the use
 
 test("a check replaces an empty report.json, but not another tool's junit.xml", async (context) => {
   const directory = createTempDirectory(context);
-  const save = () => saveDirectory([buildRow(mine, [safe])], directory, renderTrace);
+  const save = () =>
+    saveDirectory([buildRow(mine, [safe])], new OutputFolder(directory), renderTrace);
   writeFileSync(join(directory, "report.json"), "");
   await save();
   writeFileSync(join(directory, "junit.xml"), '<?xml version="1.0"?>\n<testsuites name="jest">');

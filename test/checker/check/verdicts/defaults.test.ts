@@ -27,7 +27,10 @@ type Defaults<Fields, Context extends unknown[]> = {
 const none = () => undefined;
 const listNames = ({ cluster }: ScenarioFile) => cluster!.map(({ name }) => name);
 
-const fileDefaults: Omit<Defaults<ScenarioFile, [ScenarioFile]>, "$schema" | "quorateVersion"> = {
+const fileDefaults: Omit<
+  Defaults<ScenarioFile, [ScenarioFile]>,
+  "$schema" | "checksum" | "quorateVersion"
+> = {
   ...{ format: none, version: none, name: none, description: none, cluster: none, term: none },
   ...{ properties: none, pauseTicks: none, unlimitedFaults: none, appliesLate: none },
   extends: () => "rejoin",

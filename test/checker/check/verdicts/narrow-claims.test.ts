@@ -25,6 +25,7 @@ import { planFor, runPlan } from "#test/support/plan.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
 import { extendedTest, slowTest } from "#test/support/suite.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
+import { OutputFolder } from "#traces/save/output-folder.ts";
 
 const ask = (variant: string, options: CheckOptions) => runPlan(planFor(variant, options));
 const locateExample = (name: string) => join(repositoryRoot, "checker/examples", name);
@@ -161,7 +162,7 @@ test("the way into a state that needs luck is saved, and the screen names its fi
   });
 
   async function findFile(row: Row) {
-    const saved = await saveDirectory([row], createTempDirectory(context), () =>
+    const saved = await saveDirectory([row], new OutputFolder(createTempDirectory(context)), () =>
       Promise.resolve(""),
     );
     const file = saved.traces.get(stuck.trace!)!;

@@ -1,0 +1,51 @@
+/** Tests that `--out` means the same for every command, and that none replaces what is the user's. */
+
+import { readFileSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+
+import { describe, expect } from "vitest";
+
+import { slowTest } from "#test/support/suite.ts";
+import { createTempDirectory } from "#test/support/temp-directory.ts";
+import { runQuorate } from "./in-process.ts";
+
+const read = (path: string) => readFileSync(path, "utf8");
+
+describe.for([
+  ["check etcd-3.6 --scenario rejoin --property NoPanic --max-states 1 --quiet", "index.html"],
+  ["play etcd-3.6", "index.html"],
+  ["export traces/examples/prevote.trace.json", "index.html"],
+  ["replay traces/examples/livelock.trace.json --on etcd-3.1.4", "replay-1.html"],
+] as const)("%s", ([command, pageName]) => {
+  const run = (out: string) => runQuorate(...command.split(" "), "--out", out);
+
+  slowTest.for([
+    ["report", `report/${pageName}`],
+    ["report.html", "report.html"],
+  ] as const)("--out %s gives the page %s, and keeps an edit", async ([out, name], context) => {
+    const directory = createTempDirectory(context);
+    const page = join(directory, name);
+    await run(join(directory, out));
+    expect(read(page)).toMatch(/^<!doctype html>/);
+
+    const edited = read(page).replace("<title>", "<title>Mine: ");
+    writeFileSync(page, edited);
+    const { code, err } = await run(join(directory, out));
+    expect(err).toContain("has been edited since quorate wrote it");
+    expect([code, read(page) === edited]).toEqual([2, true]);
+  });
+});
+
+slowTest("incident keeps an edited scenario, which a check still reads", async (context) => {
+  const directory = createTempDirectory(context);
+  const scenario = join(directory, "scenario.json");
+  await runQuorate("incident", "--quiet", "--out", directory);
+  const edited = read(scenario).replace(/"tickMs": \d+/, '"tickMs": 123');
+  writeFileSync(scenario, edited);
+
+  const { code, err } = await runQuorate("incident", "--quiet", "--out", directory);
+  expect(err).toContain("scenario.json: has been edited");
+  expect([code, read(scenario)]).toEqual([2, edited]);
+  const limits = ["--property", "NoPanic", "--max-states", "1"];
+  expect(await runQuorate("check", "--scenario", scenario, ...limits)).toMatchObject({ code: 3 });
+});
