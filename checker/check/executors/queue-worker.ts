@@ -7,7 +7,7 @@
 
 import { once } from "node:events";
 
-import { delay, noop, uniq } from "es-toolkit";
+import { delay, memoize, noop, uniq } from "es-toolkit";
 
 import { rethrowCrash } from "#checker/check/failures.ts";
 import { isViolation, type Result } from "#checker/check/result.ts";
@@ -17,11 +17,15 @@ import {
   abandoned,
   builtInQueue,
   closeTimeoutMs,
+  createRefusalError,
   describeTask,
   nameJob,
   nameQueue,
+  nameServedFlag,
   nameWaitingSet,
   pollMs,
+  queueKeys,
+  renewKeys,
   type Connection,
   type Job,
 } from "./queue-connection.ts";
@@ -41,28 +45,64 @@ interface WorkerOptions {
  */
 const takeover = { lockDuration: 15_000, stalledInterval: 2000, maxStalledCount: 5 };
 
-/** Runs tasks until `signal` is aborted. The commands then submit the unfinished ones again. */
+/** A worker says this often that it is there. After three silences, commands take it for gone. */
+const announcementSeconds = 2;
+
+/**
+ * Runs tasks until `signal` is aborted. The commands then submit the unfinished ones again.
+ *
+ * @throws UsageError if Redis denies a permission.
+ */
 export async function serveQueue(connection: Connection, options: WorkerOptions): Promise<void> {
   const { bullMq, redis, host, version } = connection;
-  const { modules, threads, signal, log } = options;
+  const { modules, threads, log } = options;
 
+  const refusal = new AbortController();
+  const signal = AbortSignal.any([options.signal, refusal.signal]);
+  const logOnce = memoize(log);
+  function reportError(error: Error): void {
+    if (/NOPERM|ACL failure|can't (run|access)/.test(error.message)) refusal.abort(error);
+    // The connection reports its own loss. A reply such as OOM or READONLY may pass, so the worker waits.
+    else if (error.name === "ReplyError")
+      logOnce(`cannot work, because Redis answers: ${toPlainLine(error.message)}`);
+  }
+
+  const queues = uniq([builtInQueue, ...modules.map(nameQueue)]);
   const pool = new ThreadPool({ threads, signal });
   const settings = { ...connection.options, ...takeover, concurrency: pool.size };
-  const workers = uniq([builtInQueue, ...modules.map(nameQueue)]).map((name) =>
-    new bullMq.Worker(name, (job: Job) => runJob(job, pool, connection, options), settings)
+  const run = (job: Job) => runJob(job, pool, connection, { ...options, signal });
+  const workers = queues.map((name) =>
+    new bullMq.Worker(name, run, settings)
       .on("failed", (_, { message }) => log(`failed: ${toPlainLine(message)}`))
-      .on("error", noop),
+      .on("error", reportError),
   );
-  const names = modules.map((module) => `${module.name} (${nameQueue(module)})`);
-  log(
-    `version ${version} takes tasks from ${host} for ${formatList(["built-in variants", ...names])}.`,
-  );
+  const announce = () => announceService(connection, queues).catch(reportError);
+  const timer = setInterval(() => void announce(), announcementSeconds * 1000);
 
-  if (!signal.aborted) await once(signal, "abort");
-  const closing = Promise.allSettled(workers.map((worker) => worker.close()));
+  const stopped = signal.aborted ? Promise.resolve() : once(signal, "abort");
+  await Promise.race([announce(), stopped]);
+  const names = modules.map((module) => `${module.name} (${nameQueue(module)})`);
+  if (!signal.aborted)
+    log(
+      `version ${version} takes tasks from ${host} for ${formatList(["built-in variants", ...names])}.`,
+    );
+
+  await stopped;
+  clearInterval(timer);
+  const closing = Promise.allSettled(workers.map((worker) => worker.close())).then(() =>
+    Promise.allSettled(queues.map((queue) => renewKeys(connection, queue, queueKeys))),
+  );
   await pool.close();
   await Promise.race([closing, delay(closeTimeoutMs)]);
   redis.disconnect();
+  if (refusal.signal.aborted) throw createRefusalError(host, refusal.signal.reason as Error);
+}
+
+async function announceService(connection: Connection, queues: readonly string[]): Promise<void> {
+  for (const queue of queues) {
+    await connection.redis.set(nameServedFlag(connection, queue), 1, "EX", 3 * announcementSeconds);
+    await renewKeys(connection, queue, queueKeys);
+  }
 }
 
 async function runJob(
@@ -71,6 +111,8 @@ async function runJob(
   connection: Connection,
   { signal, log }: WorkerOptions,
 ): Promise<Result[] | typeof abandoned> {
+  // If the job has expired while it waited, BullMQ has just created an empty one.
+  await renewKeys(connection, job.queueName, [job.id!]);
   const task = job.data;
   if (job.id !== nameJob(task)) throw new Error("the task was changed in Redis");
 

@@ -1,11 +1,15 @@
 /** Tests `check --queue` and `worker` with a real Redis server. */
 
+import { execFileSync } from "node:child_process";
+import { once } from "node:events";
 import { readFileSync, writeFileSync } from "node:fs";
+import { connect as connectTcp, type AddressInfo } from "node:net";
 import { join } from "node:path";
+import { createServer } from "node:tls";
 
 import { noop } from "es-toolkit";
 import { Redis } from "ioredis";
-import { expect, test, type TestContext } from "vitest";
+import { expect, test, vi, type TestContext } from "vitest";
 
 import { parseTrace, replay } from "#checker/api.ts";
 import { runCheck } from "#checker/check/run-plan.ts";
@@ -26,6 +30,7 @@ import { extendedTest } from "#test/support/suite.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 
 requireProgram("redis-server", "redis-server");
+requireProgram("openssl", "openssl");
 
 const small = "--scenario rejoin --election-tick 3 --max-seconds 1h --quiet".split(" ");
 const options = { scenario: "rejoin", electionTick: 3, maxSeconds: 3600 };
@@ -48,7 +53,7 @@ async function startFleet(context: TestContext) {
   context.onTestFinished(() => redis.disconnect());
 
   function spawn(...args: string[]) {
-    const started = spawnQuorate([...args, "--queue", url]);
+    const started = spawnQuorate(args.includes("--queue") ? args : [...args, "--queue", url]);
     context.onTestFinished(() => void started.child.kill("SIGKILL"));
     return started;
   }
@@ -69,7 +74,11 @@ async function startFleet(context: TestContext) {
 
   const startWorker = (...args: string[]) => spawn("worker", "--jobs", "2", ...args);
   const findKey = async (ending: string) => (await redis.keys(`*:${ending}`))[0]!;
-  return { directory, server, redis, spawn, connect, startWorker, findKey };
+  async function addUser(...rules: string[]): Promise<string> {
+    await redis.call("ACL", "SETUSER", "ci", "on", ">hunter2", ...rules);
+    return server.url.replace("//", "//ci:hunter2@");
+  }
+  return { addUser, directory, server, redis, spawn, connect, startWorker, findKey };
 }
 
 test("a check prints and saves what it does on threads, and a second one reuses its tasks", async (context) => {
@@ -227,6 +236,62 @@ extendedTest(
     expect(await worker.ended).toBe(0);
   },
 );
+
+const smallCheck = ["check", "etcd-3.6", ...small, "--property", "ElectionRounds", "--no-out"];
+
+test.for(["-@admin", "-@dangerous"])(
+  "a user with %s gets a verdict, and every key expires",
+  async (rule, context) => {
+    const { addUser, redis, spawn, startWorker } = await startFleet(context);
+    const url = await addUser("~quorate-*", "+@all", rule);
+    const worker = startWorker("--queue", url);
+    await awaitText(worker.err, "takes tasks");
+    const check = spawn(...smallCheck, "--queue", url);
+    expect(await check.ended, check.err()).toBe(0);
+    expect(check.err()).not.toContain("no worker");
+
+    const listLasting = async () => {
+      const keys = await redis.keys("*");
+      const ttls = await Promise.all(keys.map((key) => redis.ttl(key)));
+      return keys.filter((_, i) => ttls[i] === -1);
+    };
+    await pollUntil("all keys to expire", 60, async () => (await listLasting()).length === 0);
+    expect(await redis.keys("*:built-in:task-*")).not.toEqual([]);
+  },
+);
+
+test.for(["~* +@all -@scripting", "~other-* +@all", "~* +@all -bzpopmin", "~* +@all -rpoplpush"])(
+  "a worker whose user has %s says why it cannot work",
+  async (rules, context) => {
+    const { addUser, startWorker } = await startFleet(context);
+    const worker = startWorker("--queue", await addUser(...rules.split(" ")));
+    expect(await worker.ended).toBe(2);
+    expect(worker.err()).toContain("refuses a command");
+    expect(worker.err()).not.toContain("hunter2");
+  },
+);
+
+test("a check gets through a TLS proxy that needs the server's name", async (context) => {
+  const { directory, server, spawn, startWorker } = await startFleet(context);
+  const [key, cert] = [join(directory, "key.pem"), join(directory, "cert.pem")];
+  const request = "req -x509 -newkey rsa:2048 -nodes -subj /CN=localhost".split(" ");
+  execFileSync("openssl", [...request, "-keyout", key, "-out", cert], { stdio: "ignore" });
+  const proxy = createServer({ key: readFileSync(key), cert: readFileSync(cert) }, (client) => {
+    client.on("error", noop);
+    if (client.servername !== "localhost") return void client.destroy();
+    const upstream = connectTcp(Number(new URL(server.url).port), "127.0.0.1").on("error", noop);
+    client.pipe(upstream).pipe(client);
+  });
+  await once(proxy.listen(0, "127.0.0.1"), "listening");
+  context.onTestFinished(() => void proxy.close());
+  vi.stubEnv("NODE_EXTRA_CA_CERTS", cert);
+  context.onTestFinished(() => void vi.unstubAllEnvs());
+
+  const url = `rediss://:sesame@localhost:${(proxy.address() as AddressInfo).port}`;
+  startWorker("--queue", url);
+  const check = spawn(...smallCheck, "--queue", url);
+  expect(await check.ended, check.err()).toBe(0);
+});
 
 test("a full Redis gives an error", async (context) => {
   const { connect, redis } = await startFleet(context);

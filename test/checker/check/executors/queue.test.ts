@@ -50,6 +50,7 @@ test.for([
   "redis://user:1?2@host",
   "redis://user:1#2@host",
   "redis://:5%a@host",
+  "redis://:100%beef@host",
 ])("rejects the URL %s", async (url) => {
   await expect(connectToRedis(url, noop)).rejects.toThrow("--queue: expected a URL");
 });
@@ -68,7 +69,6 @@ describe("a command", () => {
         super();
       }
       getJob = getJob;
-      getWorkersCount = async () => Number(served.includes(this.name));
       remove = async (id: string) => jobs.delete(id);
       async add(_: string, data: unknown, options: { jobId: string }) {
         added.push({ queue: this.name, data, ...this.options, ...options });
@@ -76,6 +76,7 @@ describe("a command", () => {
       }
     }
     const redis = {
+      exists: async (key: string) => Number(served.includes(key.replace("prefix:served:", ""))),
       sadd: vi.fn(),
       expire: vi.fn(),
       srem: vi.fn(async () => 1),
@@ -266,7 +267,7 @@ describe("a command", () => {
 });
 
 describe("a worker", () => {
-  function serve(shutdown = new AbortController()) {
+  async function serve(shutdown = new AbortController()) {
     const pool = { size: 2, execute: vi.fn<threads.ThreadPool["execute"]>(), close: vi.fn() };
     vi.spyOn(threads, "ThreadPool").mockImplementation(function () {
       return pool as unknown as threads.ThreadPool;
@@ -286,35 +287,38 @@ describe("a worker", () => {
     const waitingSets = new Set([waitingSet]);
     const redis = {
       exists: async (key: string) => Number(waitingSets.has(key)),
+      set: vi.fn(),
+      expire: vi.fn(),
       disconnect: vi.fn(),
     };
     const log: string[] = [];
-    void serveQueue(connect({ Worker }, redis), {
+    const served = serveQueue(connect({ Worker }, redis), {
       modules: [ofModule.setup.variant],
       threads: 3,
       signal: shutdown.signal,
       log: (text) => log.push(text),
     });
+    await elapse(0);
 
     const run = (fields = {}) => workers[0]!.run({ id: jobId, data: task, ...fields });
     const stop = { shutdown: () => shutdown.abort(), withdrawal: () => waitingSets.clear() };
-    return { pool, workers, redis, greeting: log.shift(), log, run, stop };
+    return { served, pool, workers, redis, greeting: log.shift(), log, run, stop };
   }
 
-  test("takes as many tasks as its pool can run, for built-in variants and its modules", () => {
+  test("takes as many tasks as its pool can run, for built-in variants and its modules", async () => {
     const shutdown = new AbortController();
-    const { workers, greeting } = serve(shutdown);
+    const { workers, greeting } = await serve(shutdown);
     const settings = { prefix: "prefix", concurrency: 2, maxStalledCount: 5 };
     expect(workers).toMatchObject([
       { name: "built-in", settings },
       { name: "abc", settings },
     ]);
-    expect(threads.ThreadPool).toHaveBeenCalledWith({ threads: 3, signal: shutdown.signal });
+    expect(threads.ThreadPool).toHaveBeenCalledWith(expect.objectContaining({ threads: 3 }));
     expect(greeting).toBe("version v1 takes tasks from host for built-in variants and test (abc).");
   });
 
   test("publishes early results, and returns all", async () => {
-    const { pool, log, run } = serve();
+    const { pool, log, run } = await serve();
     pool.execute.mockImplementation(async (_task, _cancellation, onDecided) => {
       onDecided?.([safe]);
       return results;
@@ -323,17 +327,30 @@ describe("a worker", () => {
     expect(await run({ updateProgress })).toBe(results);
     expect(updateProgress).toHaveBeenCalledWith([safe]);
     expect(log).toEqual(["started: test in scenario", "finished: test in scenario"]);
-    expect(vi.getTimerCount()).toBe(0);
+    // Only its announcements go on.
+    expect(vi.getTimerCount()).toBe(1);
+  });
+
+  test("says once why Redis keeps it from working, and ends if it lacks a permission", async () => {
+    const { served, workers, log } = await serve();
+    const reply = (text: string) =>
+      workers[0]!.emit("error", Object.assign(new Error(text), { name: "ReplyError" }));
+    for (const text of ["OOM", "OOM", "NOPERM for bzpopmin"]) reply(text);
+    expect(log).toEqual(["cannot work, because Redis answers: OOM"]);
+    await Promise.all([
+      expect(served).rejects.toThrow("NOPERM for bzpopmin"),
+      elapse(closeTimeoutMs),
+    ]);
   });
 
   test("refuses a task that does not match its job's ID", async () => {
-    await expect(serve().run({ data: { ...task, maxStates: 1 } })).rejects.toThrow(
+    await expect((await serve()).run({ data: { ...task, maxStates: 1 } })).rejects.toThrow(
       "the task was changed in Redis",
     );
   });
 
   test("fails a job that has crashed, unless that has a counterexample", async () => {
-    const { pool, run } = serve();
+    const { pool, run } = await serve();
     const crash = afterCrash(new Error("a bug"));
     const refuted = leaveOpen(task, crash, [buildResult("NoPanic", "violated")]);
     pool.execute.mockResolvedValueOnce(leaveOpen(task, crash)).mockResolvedValueOnce(refuted);
@@ -341,8 +358,8 @@ describe("a worker", () => {
     expect(await run()).toBe(refuted);
   });
 
-  test("logs a failed job in one line, and survives a lost connection", () => {
-    const { workers, log } = serve();
+  test("logs a failed job in one line, and survives a lost connection", async () => {
+    const { workers, log } = await serve();
     workers[0]!.emit("error", new Error("lost"));
     workers[0]!.emit("failed", {}, new Error("a\nbug"));
     expect(log).toEqual(["failed: a bug"]);
@@ -351,7 +368,7 @@ describe("a worker", () => {
   test.for(["shutdown", "withdrawal"] as const)(
     "abandons its task after a %s, and begins no other",
     async (kind) => {
-      const { pool, log, run, stop } = serve();
+      const { pool, log, run, stop } = await serve();
       pool.execute.mockImplementation(async () => {
         stop[kind]();
         await elapse(pollMs);
@@ -368,7 +385,7 @@ describe("a worker", () => {
     async (when) => {
       const shutdown = new AbortController();
       if (when === "before") shutdown.abort();
-      const { pool, workers, redis } = serve(shutdown);
+      const { pool, workers, redis } = await serve(shutdown);
       expect(pool.close).toHaveBeenCalledTimes(Number(shutdown.signal.aborted));
       shutdown.abort();
       await elapse(closeTimeoutMs - 1);
