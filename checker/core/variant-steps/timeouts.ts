@@ -15,7 +15,7 @@ import type { TimeoutDrawOutcome } from "#model/cluster/variants/variant-modules
 import { withTimeoutDraws, type InputWithoutTimeoutDraws } from "#model/raft/inputs.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
-import { copyNode, copyWith } from "#model/raft/update.ts";
+import { copyNode, copyWith, withNode, withTimeout } from "#model/raft/update.ts";
 import { groupToMap } from "#traces/util/group.ts";
 import {
   stepResultKey,
@@ -48,7 +48,8 @@ export function callStepForAllTimeouts(
    */
   function varyDraws(call: StepFunctionCall, fixed: number, probability: number): void {
     if (fixed >= Math.min(call.result.drawn, maxDraws)) {
-      calls.push(Object.assign(call, { probability }));
+      const { node, input, result } = call;
+      calls.push({ node, input, rules, result, probability });
       return;
     }
     for (let draw = electionTick; draw < 2 * electionTick; draw++) {
@@ -68,8 +69,9 @@ export function callStepForAllTimeouts(
 export function groupStepResultsIgnoringTimeout(
   calls: readonly StepCallWithProbability[],
 ): (readonly StepCallWithProbability[])[] {
+  if (calls.length === 1) return [calls];
   const groups = groupToMap(calls, ({ result }) =>
-    stepResultKey(copyWith(result, { node: copyNode(result.node, { timeout: 0 }) })),
+    stepResultKey(withNode(result, withTimeout(result.node, 0))),
   );
   return [...groups.values()];
 }

@@ -30,6 +30,7 @@ import { memoizeByObject } from "#model/memoize.ts";
 import type { RaftStepResult } from "#model/raft/inputs.ts";
 import type { NodeState, VariantModuleState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
+import { copyNode } from "#model/raft/update.ts";
 import { freeze } from "#traces/util/freeze.ts";
 
 export function completeModule(module: VariantModule<unknown>): CompleteModule {
@@ -95,7 +96,8 @@ const requestsChange = (input: InputWithChosenTimeouts): boolean =>
 function loseMemory(before: NodeState, module: ModuleDeclarations): NodeState {
   const { reads, ...node } = before;
   const own = reloadOwn(before, module);
-  return Object.freeze({ ...node, ...freeze(clearedVolatileState), timeout: node.timeout, own });
+  const cleared = copyNode(node, freeze(clearedVolatileState));
+  return Object.freeze(Object.assign(cleared, { timeout: node.timeout, own }));
 }
 
 /** Returns a node's `own` after a crash, in which only the durable fields have kept their values. */

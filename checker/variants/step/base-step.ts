@@ -12,7 +12,7 @@ import type { RaftStepResult } from "#model/raft/inputs.ts";
 import type { NodeState, VariantModuleState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import { stepNodeUnfrozen } from "#model/raft/step.ts";
-import { copyNode, copyWith } from "#model/raft/update.ts";
+import { copyNode, withNode, withOwn } from "#model/raft/update.ts";
 import { freeze } from "#traces/util/freeze.ts";
 
 /** Takes one step of `base`. The result is not frozen. */
@@ -22,7 +22,7 @@ export function stepBase(
   rules: RaftRules,
   initialOwn: VariantModuleState,
 ): RaftStepResult {
-  const before = input.kind === "restart" ? copyNode(node, { own: initialOwn }) : node;
+  const before = input.kind === "restart" ? withOwn(node, initialOwn) : node;
   return stepWithBoundedTimer(before, input, rules);
 }
 
@@ -37,7 +37,7 @@ export const stepWithBoundedTimer: ConcreteTimeoutStepFunction = (node, input, r
     result.node.electionElapsed > electionElapsed &&
     electionElapsed >= Math.max(timeout, 2 * rules.electionTick);
   if (!countsBeyondLimit) return result;
-  return copyWith(result, { node: copyNode(result.node, { electionElapsed }) });
+  return withNode(result, copyNode(result.node, { electionElapsed }));
 };
 
 /**
@@ -80,7 +80,7 @@ function withTimeoutOfCall(
 ): RaftStepResult {
   const timeout = result.drawn === 0 ? node.timeout : (draws[result.drawn - 1] ?? electionTick);
   if (timeout === result.node.timeout) return result;
-  return freeze(copyWith(result, { node: copyNode(result.node, { timeout }) }));
+  return freeze(withNode(result, copyNode(result.node, { timeout })));
 }
 
 /** Tests whether two objects are shallowly equal, except for the field `ignored`. */

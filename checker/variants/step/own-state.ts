@@ -10,7 +10,7 @@ import type { ModuleDeclarations } from "#checker/variants/types.ts";
 import type { RaftStepResult } from "#model/raft/inputs.ts";
 import { mergeEntryRuns } from "#model/raft/log.ts";
 import type { NodeState, VariantModuleState } from "#model/raft/node.ts";
-import { copyNode, copyWith } from "#model/raft/update.ts";
+import { copyNode, withNode } from "#model/raft/update.ts";
 import { toPlainLine } from "#traces/util/format.ts";
 
 export class OwnStateCodec {
@@ -51,7 +51,7 @@ export class OwnStateCodec {
     const { node, events, error = null, panic = null } = result;
     if (panic !== null)
       return { node: before, sent: [], events, drawn, error, panic: toPlainLine(panic) };
-    return copyWith(result, { node: this.canonicalize(node), drawn, error, panic });
+    return Object.assign(withNode(result, this.canonicalize(node)), { drawn, error, panic });
   }
 }
 

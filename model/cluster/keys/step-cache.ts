@@ -19,7 +19,7 @@ import {
 import type { NodeState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import { stepNodeUnfrozen } from "#model/raft/step.ts";
-import { copyWith } from "#model/raft/update.ts";
+import { withNode } from "#model/raft/update.ts";
 import type { StateInterners } from "./interning.ts";
 
 /** The result of a step for one choice of random election timeouts. */
@@ -88,10 +88,8 @@ export function createStepCache(
       const cached = outcomesByInput.get(key);
       if (cached !== undefined) return cached;
       const computed = branchesOf(node, input).map((branch) => {
-        const step = copyWith(branch.step, {
-          node: nodes.share(branch.step.node),
-          sent: branch.step.sent.map(messages.share),
-        });
+        const step = withNode(branch.step, nodes.share(branch.step.node));
+        step.sent = branch.step.sent.map(messages.share);
         return {
           draws: branch.draws,
           probability: branch.probability,

@@ -38,6 +38,7 @@ import {
   type PersistentState,
 } from "#model/raft/restart.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
+import { copyNode } from "#model/raft/update.ts";
 import { buildLog, createLeaderNode } from "./initial-leader.ts";
 import {
   hasUnappliedEntries,
@@ -177,8 +178,8 @@ function takeRole(
           rules,
         )
       : { ...follower, lead: asNodeId(spec.lead) };
-  if (!isBehind) return { ...node, electionElapsed };
-  return { ...node, ...pauseApply(node), commit, electionElapsed };
+  if (!isBehind) return copyNode(node, { electionElapsed });
+  return copyNode(pauseApply(node) ?? node, { commit, electionElapsed });
 }
 
 /** Tests whether a leader needs no acknowledgment, and so has committed each entry as it appended it. */
