@@ -17,8 +17,11 @@ interface JsonDifference {
  */
 export function isJsonEqual(left: unknown, right: unknown): boolean {
   if (left === right) return true;
-  if (Array.isArray(left) && Array.isArray(right))
-    return left.length === right.length && left.every((item, i) => isJsonEqual(item, right[i]));
+  if (Array.isArray(left) && Array.isArray(right)) {
+    if (left.length !== right.length) return false;
+    for (let i = 0; i < left.length; i += 1) if (!isJsonEqual(left[i], right[i])) return false;
+    return true;
+  }
   if (!hasFields(left) || !hasFields(right)) return false;
   let unmatched = 0;
   for (const key in left) {

@@ -21,6 +21,8 @@ import { isRare } from "./nemesis/network.ts";
 /** A step whose result differs from that of the base. */
 export interface DifferingStep extends StepFunctionCall {
   readonly baseResult: RaftStepResult;
+  /** The outputs and the fields of the member that differ. */
+  readonly fields: readonly string[];
 }
 
 export class StepWatcher {
@@ -60,15 +62,16 @@ export class StepWatcher {
 
     // The coverage of a module is about its code alone, but the search is guided by its declared rules too.
     const ofBase = base?.(node, input, rules) ?? result;
-    const differsFromBase = result !== ofBase && listDifferences(result, ofBase).length > 0;
-    if (differsFromBase) this.differingSteps += 1;
+    const fromBase = listDifferences(result, ofBase);
+    if (fromBase.length > 0) this.differingSteps += 1;
 
     const baseResult = extended?.(node, input, rules) ?? ofBase;
-    if (extended ? listDifferences(result, baseResult).length > 0 : differsFromBase) {
+    const fields = extended ? listDifferences(result, baseResult) : fromBase;
+    if (fields.length > 0) {
       this.changedSteps += 1;
       this.hasChangedRead ||= answersRead && !isJsonEqual(result.readStates, baseResult.readStates);
       this.isRisky ||= result.node.log !== node.log;
-      this.difference = { node, input, rules, result, baseResult };
+      this.difference = { node, input, rules, result, baseResult, fields };
     }
     return result;
   };
