@@ -21,6 +21,20 @@ export function recordCoverage<T>(run: () => T): [T, ModuleCoverage] {
 /** Calls `run` without counting its steps, which are samples or made up rather than searched. */
 export const runWithoutCoverage = <T>(run: () => T): T => records.run(undefined, run);
 
+/**
+ * Returns the function that instrumented code calls with a position in `reports`. Every operation on a bigint
+ * allocates, so it adds the bits of a report to a record only once.
+ */
+export function createReporter(reports: readonly bigint[]): (position: number) => void {
+  const lastRecords = reports.map((): ModuleCoverage | undefined => undefined);
+  return (position) => {
+    const record = getCurrentCoverage();
+    if (record === undefined || record === lastRecords[position]) return;
+    lastRecords[position] = record;
+    record.statements |= reports[position]!;
+  };
+}
+
 /** Adds to the current record, if there is one. */
 export function addCoverage(statements: bigint, differs = false, changesLog = false): void {
   const current = records.getStore();

@@ -3,7 +3,7 @@
  * never ran, so it must be able to name those lines. Each statement gets a bit, and a call that reports it:
  *
  *     if (isStale) return ignore(node);
- *     if(ran(1n));else if (isStale) if(ran(2n));else return ignore(node);
+ *     if(ran(0));else if (isStale) if(ran(1));else return ignore(node);
  *
  * V8's own coverage cannot be used, because its counters belong to the whole thread, and reading them
  * resets those of tools like c8.
@@ -12,7 +12,7 @@
 import { dirname, join } from "node:path";
 
 import type { AnyNode, Node, Program } from "acorn";
-import { ancestor } from "acorn-walk";
+import { ancestor, simple } from "acorn-walk";
 import { sortBy } from "es-toolkit";
 
 import { isNamed, isWithin } from "#checker/variants/lint/syntax.ts";
@@ -38,7 +38,7 @@ export interface ModuleStatement {
   readonly isExempt: boolean;
 }
 
-/** The function that instrumented code calls with the bits of statements. It returns nothing. */
+/** The function that instrumented code calls with a position in its `reports`. It returns nothing. */
 export const reporterName = "__quorateRan";
 
 /** The code of a `ModuleStatement`. */
@@ -51,11 +51,14 @@ export function instrumentStatements(
   file: string,
   script: MappedScript,
   program: Program,
-): { code: string; statements: ModuleStatement[] } {
+): { code: string; statements: ModuleStatement[]; reports: bigint[] } {
   const sites = listSites(program, script);
+  const reports: bigint[] = [];
+  const writeReport = (bits: bigint) => `${reporterName}(${reports.push(bits) - 1})`;
   const insertions = [
-    ...sites.flatMap(reportSite),
-    ...listOptionalCode(program).flatMap((each) => reportSwitchedOff(each, sites)),
+    ...sites.flatMap(({ node, bit }) => reportSite(node, writeReport(bit))),
+    ...listOptionalCode(program).flatMap((each) => reportSwitchedOff(each, sites, writeReport)),
+    ...listSpreadGuards(program),
   ];
 
   const statements = sites.map(({ source, line, bit, switchedOffBit, isExempt }) => ({
@@ -65,7 +68,7 @@ export function instrumentStatements(
     switchedOffBit,
     isExempt,
   }));
-  return { code: insertAll(script.code, insertions), statements };
+  return { code: insertAll(script.code, insertions), statements, reports };
 }
 
 /**
@@ -175,8 +178,7 @@ interface Insertion {
   readonly kind: "statement" | "expression";
 }
 
-function reportSite({ node, bit }: Site): Insertion[] {
-  const report = `${reporterName}(${bit}n)`;
+function reportSite(node: AnyNode, report: string): Insertion[] {
   if (!/(Statement|Declaration)$/.test(node.type)) return evaluateBefore(node, report);
 
   // A lexical declaration cannot follow `else`. Any other statement may be the whole body of an `if` or a
@@ -192,10 +194,26 @@ function reportSite({ node, bit }: Site): Insertion[] {
 function reportSwitchedOff(
   { test, condition, skipped }: OptionalCode,
   sites: readonly Site[],
+  writeReport: (bits: bigint) => string,
 ): Insertion[] {
   let bits = 0n;
   for (const { node, switchedOffBit } of sites) if (isWithin(node, skipped)) bits |= switchedOffBit;
-  return bits === 0n ? [] : evaluateBefore(test, `${condition}&&${reporterName}(${bits}n)`);
+  return bits === 0n ? [] : evaluateBefore(test, `${condition}&&${writeReport(bits)}`);
+}
+
+/**
+ * Turns `{ ...a, b }` into `{ ...null, ...a, b }`, which means the same. In Node 20, the first form makes new
+ * hidden classes each time that it adds a field. That is slow, and so is all code that then reads the object.
+ */
+function listSpreadGuards(program: Program): Insertion[] {
+  const guards: Insertion[] = [];
+  simple(program, {
+    ObjectExpression({ properties: [first, second] }) {
+      if (first?.type === "SpreadElement" && second !== undefined)
+        guards.push({ position: first.start, text: "...null,", kind: "expression" });
+    },
+  });
+  return guards;
 }
 
 /** Turns an expression `x` into `(code,x)`. */

@@ -20,7 +20,7 @@ import {
   type ModuleTopLevelVariables,
 } from "#checker/core/properties/user-code/purity.ts";
 import { callUserCode } from "#checker/core/properties/user-code/user-calls.ts";
-import { addCoverage, recordCoverage } from "#checker/variants/coverage/coverage.ts";
+import { createReporter, recordCoverage } from "#checker/variants/coverage/coverage.ts";
 import {
   instrumentStatements,
   reporterName,
@@ -61,15 +61,16 @@ export function evaluateModule(file: string, text: string, isVariant = false): E
   const { mistakes, unknownNames } = lint(parsed);
   rejectMistakes(mistakes, file, script);
 
-  const { code, statements } = isVariant
+  const { code, statements, reports } = isVariant
     ? instrumentStatements(file, script, parsed.program)
-    : { code: script.code, statements: [] };
+    : { code: script.code, statements: [], reports: [] };
   const locateError = (error: unknown) => script.describeErrorPlace(error);
   let loaded: LoadedScript;
   try {
     loaded = runScript(
       file,
       code,
+      reports,
       listTopLevelVariables(parsed),
       new ModuleImports(file, isVariant),
     );
@@ -122,6 +123,7 @@ interface LoadedScript extends Pick<EvaluatedModule, "exports" | "readVariables"
 function runScript(
   file: string,
   code: string,
+  reports: readonly bigint[],
   variables: readonly string[],
   imports: ModuleImports,
 ): LoadedScript {
@@ -131,7 +133,7 @@ function runScript(
     exports: module.exports,
     require: (name: string) => imports.require(name),
     process: imports.require("process"),
-    [reporterName]: addCoverage,
+    [reporterName]: createReporter(reports),
   };
   // In strict mode a write to a frozen argument throws instead of being ignored.
   const body = `"use strict";${code}\nreturn () => ({ ${variables.join()} });`;
@@ -179,19 +181,24 @@ class ModuleImports {
   }
 }
 
-const importableHelpers = new Proxy<Record<string, unknown>>(
-  { ...helpers },
+/**
+ * Explains an import that does not exist. A module looks a helper up for each call, and a proxy is slow, so
+ * this one is only the prototype of the object that has the helpers.
+ */
+const unknownHelpers = new Proxy<Record<string, unknown>>(
+  {},
   {
     get(target, name: string) {
       if (name in target) return target[name];
       // For `import * as quorate`, esbuild's code asks what kind of module this is.
       if (name === "__esModule") return undefined;
       throw new Error(
-        `a module can import only types and ${Object.keys(target).sort().join(", ")} from "quorate", not ${name}`,
+        `a module can import only types and ${Object.keys(helpers).sort().join(", ")} from "quorate", not ${name}`,
       );
     },
   },
 );
+const importableHelpers: unknown = Object.setPrototypeOf({ ...helpers }, unknownHelpers);
 
 /** The `process` of a user's code, which cannot end the check. */
 const processWithoutExit = new Proxy(process, {

@@ -29,16 +29,18 @@ export const describeHelperCall = (name: HelperName, problem: string): string =>
 
 export class HelperCallError extends TypeError {}
 
-/** A field by which each kind of argument can be told from the others. */
-const distinctiveFields = { node: "log", result: "node", input: "kind", rules: "members" };
+type Parameter = "node" | "result" | "input" | "rules";
+
+/** Tells the kinds of argument apart by one field. A computed name would make each test a slow lookup. */
+function looksLike(parameter: Parameter, value: object): boolean {
+  if (parameter === "node") return "log" in value;
+  if (parameter === "result") return "node" in value;
+  return parameter === "input" ? "kind" in value : "members" in value;
+}
 
 /** @throws HelperCallError unless `value` is what the parameter expects. */
-export function assertArgument(
-  name: HelperName,
-  parameter: keyof typeof distinctiveFields,
-  value: unknown,
-): void {
-  if (typeof value === "object" && value !== null && distinctiveFields[parameter] in value) return;
+export function assertArgument(name: HelperName, parameter: Parameter, value: unknown): void {
+  if (typeof value === "object" && value !== null && looksLike(parameter, value)) return;
   rejectCall(name, `${parameter} must be the ${parameter} of a step`);
 }
 
@@ -62,10 +64,13 @@ export function refuseCall(problem: string): never {
   throw refusal;
 }
 
-export function assertMessageType(name: HelperName, type: unknown): void {
+function isOwnType(type: string): boolean {
   const { messages } = runningModule;
-  const isOwn = (text: string) => text.startsWith("Msg") && (messages === null || text in messages);
-  if (typeof type !== "string" || !(isMessageType(type) || isOwn(type)))
+  return type.startsWith("Msg") && (messages === null || type in messages);
+}
+
+export function assertMessageType(name: HelperName, type: unknown): void {
+  if (typeof type !== "string" || !(isMessageType(type) || isOwnType(type)))
     rejectCall(name, `there is no message type ${JSON.stringify(type)}`);
 }
 
