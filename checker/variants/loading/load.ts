@@ -45,7 +45,7 @@ import { findMistakeInFunctions, listDeclaredNames } from "#checker/variants/lin
 import { FirstTimeoutGuard } from "#checker/variants/lint/own-timeouts.ts";
 import { findMutantModule, hasUserModule } from "#checker/variants/mutants.ts";
 import { createCheckedVariantTransitions } from "#checker/variants/step/audited-transitions.ts";
-import { createContractCheckedStep, type ModuleCode } from "#checker/variants/step/contract.ts";
+import { createContractCheckedSteps, type ModuleCode } from "#checker/variants/step/contract.ts";
 import {
   findTermAndIndexConstants,
   type TermAndIndexConstants,
@@ -269,12 +269,13 @@ function registerModule(parsed: ParsedModule, hash: string): CompiledModule {
   const { file, script, module, written, evaluated } = parsed;
 
   // One step with given timeouts, for random searches and replays.
-  const steps = createSteps(parsed);
+  const { checked, unvalidated } = createContractCheckedSteps(parsed);
+  const steps = createVariantSteps(module, checked);
   // All results of a step, audited, for exhaustive searches.
   const values = listNestedObjectValues(evaluated.readVariables());
   const constants = findTermAndIndexConstants(evaluated.code, values);
   const timeoutGuard = new FirstTimeoutGuard(file, evaluated.code);
-  const audited = { file, step: steps.checked, constants };
+  const audited = { file, step: checked, unvalidated, constants };
   const branches = createCheckedVariantTransitions(audited, timeoutGuard);
 
   const loaded: CompiledModule = {
@@ -297,7 +298,7 @@ function registerModule(parsed: ParsedModule, hash: string): CompiledModule {
 }
 
 const createSteps = (code: ModuleCode): VariantSteps =>
-  createVariantSteps(code.module, createContractCheckedStep(code));
+  createVariantSteps(code.module, createContractCheckedSteps(code).checked);
 
 /** Adds to a module's bounds on time the names of the properties that may rely on them. */
 function describeTiming({ timing, invariants = [] }: CompleteModule): LoadedModule["timing"] {

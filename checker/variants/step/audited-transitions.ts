@@ -12,6 +12,7 @@ import {
   VariantModuleContractError,
   describeFirstDifference,
   isSameStepResult,
+  type ConcreteTimeoutStepFunction,
   type StepFunctionCall,
 } from "#checker/core/variant-steps/step-call.ts";
 import {
@@ -59,6 +60,11 @@ function admitCache(emptyCache: () => void): void {
   emptyOldest!();
 }
 
+interface AuditedSteps extends AuditedModule {
+  /** A faster form of `step`, whose results may be malformed. */
+  readonly unvalidated?: ConcreteTimeoutStepFunction;
+}
+
 /**
  * Creates the memoized transition function of a module. Each transition is checked for
  * determinism. If the search uses term normalization, each transition is also checked against the
@@ -67,7 +73,7 @@ function admitCache(emptyCache: () => void): void {
  * @param timeoutGuard - It is shown every call of the step.
  */
 export function createCheckedVariantTransitions(
-  module: AuditedModule,
+  module: AuditedSteps,
   timeoutGuard?: FirstTimeoutGuard,
 ): VariantModuleTransitions["branches"] {
   const cache = new Map<string, ModuleCoverage & { outcomes: readonly TimeoutDrawOutcome[] }>();
@@ -117,41 +123,60 @@ export function createCheckedVariantTransitions(
 
 /** Returns a function that checks a call's events, its determinism and its use of terms and indexes. */
 function createStepAudit(
-  module: AuditedModule,
+  module: AuditedSteps,
 ): (call: StepFunctionCall, options: BranchOptions, seed: number) => void {
-  const { file, step } = module;
+  const { file, step, unvalidated = step, constants } = module;
+  const fastModule = { file, step: unvalidated, constants };
   const earlierCalls: StepFunctionCall[] = [];
 
-  function assertRepeatable(call: StepFunctionCall): void {
-    const repeated = step(call.node, call.input, call.rules);
-    if (isSameStepResult(repeated, call.result)) return;
-    const difference = describeFirstDifference(repeated, call.result);
-    const problem = `step() is nondeterministic: on a second call with the same arguments, ${difference}`;
-    throw new VariantModuleContractError(file, problem, call);
-  }
-
-  return (call, { normalizedFromTerm, copiesTerms = false }, seed) => {
+  return (call, options, seed) => {
     for (const event of call.result.events) {
       if (isRaftEventFormattable(event, call.rules)) continue;
       const problem = `step() returned a malformed result: the ${event.kind} event is missing a required field`;
       throw new VariantModuleContractError(file, problem, call);
     }
-    assertRepeatable(call);
+
     // A module may keep mutable state that changes too slowly for an immediate second call to
     // detect, so also repeat a much older call.
     earlierCalls.push(call);
-    assertRepeatable(earlierCalls[earlierCalls.length >> 1]!);
-    if (normalizedFromTerm === null) return;
+    const olderCall = earlierCalls[earlierCalls.length >> 1]!;
     try {
-      const options = { initialTerm: normalizedFromTerm, copiesTerms, seed };
-      auditTermNormalization(module, call, options);
+      // Each repetition must equal a result that has been validated, so it needs no validation of its own.
+      auditByRepeating(fastModule, call, olderCall, options, seed);
     } catch (error) {
-      // A nondeterministic module also fails the audit. Check for nondeterminism before rethrowing,
-      // because that gives a more accurate error.
-      for (let i = 0; i < 100; i++) assertRepeatable(call);
+      // If a repetition was malformed, then that is the more accurate error.
+      auditByRepeating(module, call, olderCall, options, seed);
       throw error;
     }
   };
+}
+
+function auditByRepeating(
+  module: AuditedModule,
+  call: StepFunctionCall,
+  olderCall: StepFunctionCall,
+  { normalizedFromTerm, copiesTerms = false }: BranchOptions,
+  seed: number,
+): void {
+  assertRepeatable(module, call);
+  assertRepeatable(module, olderCall);
+  if (normalizedFromTerm === null) return;
+  try {
+    auditTermNormalization(module, call, { initialTerm: normalizedFromTerm, copiesTerms, seed });
+  } catch (error) {
+    // A nondeterministic module also fails the audit. Check for nondeterminism before rethrowing,
+    // because that gives a more accurate error.
+    for (let i = 0; i < 100; i++) assertRepeatable(module, call);
+    throw error;
+  }
+}
+
+function assertRepeatable({ file, step }: AuditedModule, call: StepFunctionCall): void {
+  const repeated = step(call.node, call.input, call.rules);
+  if (isSameStepResult(repeated, call.result)) return;
+  const difference = describeFirstDifference(repeated, call.result);
+  const problem = `step() is nondeterministic: on a second call with the same arguments, ${difference}`;
+  throw new VariantModuleContractError(file, problem, call);
 }
 
 function assertEnoughDraws(file: string, call: StepFunctionCall): void {

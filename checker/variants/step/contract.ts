@@ -31,14 +31,14 @@ import type { CompleteModule } from "#checker/variants/types.ts";
 import type { RaftStepResult } from "#model/raft/inputs.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
-import { copyNode } from "#model/raft/update.ts";
+import { withOwn } from "#model/raft/update.ts";
 import { escapeUntrustedText } from "#traces/util/format.ts";
 import { freeze } from "#traces/util/freeze.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { createFrozenBase, stepWithBoundedTimer } from "./base-step.ts";
 import { HelperCallError, RefusedCallError } from "./helper-calls.ts";
-import { assertKnownRules } from "./known-rules.ts";
+import { assertKnownRulesOnce } from "./known-rules.ts";
 import { OwnStateCodec } from "./own-state.ts";
 import { assertKnownFields, findStepResultProblem, findWriteProblem } from "./result-schema.ts";
 import { watchDraws } from "./watch-draws.ts";
@@ -58,9 +58,18 @@ export interface ModuleCode {
  * That step throws a `VariantModuleContractError` if the module throws, reads a clock or a random number,
  * writes to an argument or a top-level variable, or returns a malformed result.
  */
-export function createContractCheckedStep(code: ModuleCode): ConcreteTimeoutStepFunction {
+export function createContractCheckedSteps(code: ModuleCode): ContractCheckedSteps {
   const checker = new ContractChecker(code.file, code.module, code.evaluated);
-  return (before, input, rules) => checker.step(before, input, rules);
+  return {
+    checked: (before, input, rules) => checker.step(before, input, rules, { validates: true }),
+    unvalidated: (before, input, rules) => checker.step(before, input, rules, { validates: false }),
+  };
+}
+
+interface ContractCheckedSteps {
+  readonly checked: ConcreteTimeoutStepFunction;
+  /** Does not validate its result, which may therefore only be compared with one that is known to be valid. */
+  readonly unvalidated: ConcreteTimeoutStepFunction;
 }
 
 type StepArguments = Omit<StepFunctionCall, "result">;
@@ -83,7 +92,7 @@ class ContractChecker {
     this.#findChangedVariable = watchModuleVariables(evaluated.readVariables);
     const base = createFrozenBase(this.#codec.initialOwn);
     this.#base = (node, input, rules) => {
-      if (rules !== this.#lastBaseCall?.rules) assertKnownRules(rules);
+      if (rules !== this.#lastBaseCall?.rules) assertKnownRulesOnce(rules);
       const result = base(node, input, rules);
       this.#assertKnownFields(node, input);
       this.#lastBaseCall = { node, input, rules, result };
@@ -91,8 +100,13 @@ class ContractChecker {
     };
   }
 
-  step(before: NodeState, input: InputWithChosenTimeouts, rules: RaftRules): RaftStepResult {
-    const node = freeze(copyNode(before, { own: before.own ?? this.#codec.initialOwn }));
+  step(
+    before: NodeState,
+    input: InputWithChosenTimeouts,
+    rules: RaftRules,
+    { validates }: { validates: boolean },
+  ): RaftStepResult {
+    const node = freeze(withOwn(before, before.own ?? this.#codec.initialOwn));
     const call = { node, input: freeze(input), rules: freeze(rules) };
     const { countedInput, countDrawn } = watchDraws(input);
     this.#given = { node, input: countedInput };
@@ -101,7 +115,7 @@ class ContractChecker {
     // Most steps only pass on their arguments and the result. Such a result needs neither
     // validation nor a comparison with the built-in step.
     const isBuiltIn = this.#isResultOfBase(returned, call, countedInput);
-    if (!isBuiltIn) this.#assertValidResult(returned, before, call);
+    if (!isBuiltIn && validates) this.#assertValidResult(returned, before, call);
     const result = freeze(returned as RaftStepResult);
     this.#assertValidWrites(result, before, call);
     const drawn = countDrawn();

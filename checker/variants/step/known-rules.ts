@@ -48,6 +48,15 @@ export function assertKnownRules(rules: object): void {
   }
 }
 
+const knownRules = new WeakSet<object>();
+
+/** Like `assertKnownRules`, for a search, which passes the same few objects in millions of steps. */
+export function assertKnownRulesOnce(rules: object): void {
+  if (knownRules.has(rules)) return;
+  assertKnownRules(rules);
+  if (Object(rules) === rules) knownRules.add(rules);
+}
+
 export function describeUnknownRule(name: string, known: readonly string[]): string {
   const [similar] = suggestSimilarNames(name, known);
   const hint = similar ? `did you mean "${similar}"?` : '"quorate list rules" shows them';

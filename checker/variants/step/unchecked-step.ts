@@ -15,10 +15,10 @@ import type { CompleteModule } from "#checker/variants/types.ts";
 import type { RaftStepResult } from "#model/raft/inputs.ts";
 import { mergeEntryRuns } from "#model/raft/log.ts";
 import type { NodeState, VariantModuleState } from "#model/raft/node.ts";
-import { copyNode } from "#model/raft/update.ts";
+import { copyNode, withOwn } from "#model/raft/update.ts";
 import { toPlainLine } from "#traces/util/format.ts";
 import { stepBase } from "./base-step.ts";
-import { assertKnownRules } from "./known-rules.ts";
+import { assertKnownRulesOnce } from "./known-rules.ts";
 
 /** Returns the forms of a module's step. If the module throws in the unchecked one, `checked` says why. */
 export function createVariantSteps(
@@ -31,14 +31,14 @@ export function createVariantSteps(
   let last: StepFunctionCall | undefined;
   const base: ConcreteTimeoutStepFunction = (node, input, rules) => {
     // A wrong rule can hide a violation, so this check cannot wait for one.
-    if (last?.rules !== rules) assertKnownRules(rules);
+    if (last?.rules !== rules) assertKnownRulesOnce(rules);
     if (last?.node !== node || last.input !== input || last.rules !== rules)
       last = { node, input, rules, result: stepBase(node, input, rules, own) };
     return last.result;
   };
 
   const unchecked: ConcreteTimeoutStepFunction = (before, input, rules) => {
-    const node = before.own === undefined ? copyNode(before, { own }) : before;
+    const node = before.own === undefined ? withOwn(before, own) : before;
     try {
       const result = module.step(node, input, rules, base);
       const ofBase = last?.node === node ? last.result : null;
@@ -77,7 +77,8 @@ function completeResult(
 
 /** Copies a node into the shape that all others have, and merges the runs of its log if that has changed. */
 function tidy(node: NodeState, before: NodeState): NodeState {
+  const copy = copyNode(node);
   const { log } = node;
-  const merged = log === before.log ? log : { base: log.base, runs: mergeEntryRuns(log.runs) };
-  return copyNode(node, { log: merged });
+  if (log !== before.log) copy.log = { base: log.base, runs: mergeEntryRuns(log.runs) };
+  return copy;
 }

@@ -7,6 +7,7 @@ import {
   maxCachedModules,
 } from "#checker/variants/step/audited-transitions.ts";
 import { findTermAndIndexConstants } from "#checker/variants/step/source-constants.ts";
+import { asTerm } from "#model/raft/ids.ts";
 import { stepNodeUnfrozen } from "#model/raft/step.ts";
 import { buildNode, buildRules } from "#test/support/builders.ts";
 
@@ -31,4 +32,25 @@ test("only the latest modules keep their caches, and the others compute the same
   createTicker()();
   expect(tick()).not.toBe(outcomes);
   expect(tick()).toStrictEqual(outcomes);
+});
+
+test("if a repeated step differs, a malformed result is reported before the difference", () => {
+  let calls = 0;
+  const branches = createCheckedVariantTransitions({
+    file: "mine.mjs",
+    step(node, input, rules) {
+      if (++calls > 1) throw new Error("a malformed result");
+      return stepNodeUnfrozen(node, input, rules);
+    },
+    unvalidated: (node, input, rules) => ({
+      ...stepNodeUnfrozen(node, input, rules),
+      node: { ...node, term: asTerm(-1) },
+    }),
+    constants: findTermAndIndexConstants(""),
+  });
+  const node = { ...buildNode(), timeoutOpen: false };
+  const options = { timeouts: "lazy", normalizedFromTerm: null } as const;
+  expect(() => branches(node, { kind: "tick", fires: false }, buildRules(), options)).toThrow(
+    "a malformed result",
+  );
 });

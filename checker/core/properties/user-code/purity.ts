@@ -103,17 +103,31 @@ export function hideOutsideInputs(
 /** Lists a value and everything reachable from it through enumerable fields, maps and sets. */
 export function listNestedObjectValues(root: unknown): unknown[] {
   const values = [root];
-  const visited = new Set<unknown>([globalThis, process]);
+  const visited = new Set<unknown>();
   // The loop also visits the values that it appends.
   for (const value of values) {
-    if (Object(value) !== value || visited.has(value) || guardedViews.has(value as object))
-      continue;
+    if (!isOpenObject(value) || visited.has(value)) continue;
     visited.add(value);
-    const children: unknown[] =
-      value instanceof Map || value instanceof Set ? [...value] : Object.values(value as object);
-    for (const child of value instanceof Map ? children.flat() : children) values.push(child);
+    for (const child of listChildren(value)) values.push(child);
   }
   return values;
+}
+
+/** Tests whether a value is an object whose contents belong to the module. */
+const isOpenObject = (value: unknown): value is object =>
+  Object(value) === value &&
+  value !== globalThis &&
+  value !== process &&
+  !guardedViews.has(value as object);
+
+function listChildren(value: object): unknown[] {
+  if (value instanceof Map) return [...value].flat();
+  return value instanceof Set ? [...value] : Object.values(value);
+}
+
+function hasChildren(value: object, expected: readonly unknown[]): boolean {
+  const now = listChildren(value);
+  return now.length === expected.length && now.every((child, i) => Object.is(child, expected[i]));
 }
 
 /**
@@ -125,15 +139,15 @@ export function listNestedObjectValues(root: unknown): unknown[] {
 export function watchModuleVariables(
   readVariables: () => ModuleTopLevelVariables,
 ): () => string | null {
-  const snapshots = Object.entries(readVariables()).map(
-    ([name, value]) => [name, listNestedObjectValues(value)] as const,
-  );
+  const snapshots = Object.entries(readVariables()).map(([name, value]) => {
+    const objects = [...new Set(listNestedObjectValues(value))].filter(isOpenObject);
+    return { name, value, parts: objects.map((each) => [each, listChildren(each)] as const) };
+  });
   return () => {
     const variables = readVariables();
-    for (const [name, before] of snapshots) {
-      const now = listNestedObjectValues(variables[name]);
-      if (now.length !== before.length || now.some((value, i) => !Object.is(value, before[i])))
-        return name;
+    for (const { name, value, parts } of snapshots) {
+      if (!Object.is(variables[name], value)) return name;
+      for (const [part, children] of parts) if (!hasChildren(part, children)) return name;
     }
     return null;
   };
