@@ -11,4 +11,6 @@ export function tuneCompiler(): void {
   if (!process.versions.node.startsWith("20.")) return;
   setFlagsFromString("--interrupt-budget=400000");
   setFlagsFromString("--max-inlined-bytecode-size-cumulative=150");
+  // Frozen and unfrozen values have different hidden classes, so much code sees more than the default of 4.
+  setFlagsFromString("--max-valid-polymorphic-map-count=16");
 }
