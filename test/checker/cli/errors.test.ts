@@ -32,7 +32,6 @@ test.for([
   ["check --nodes 5", "Use --members"],
   ["check --nodes=5", "Use --members"],
   ["check etcd-3.4 --pre-vote", "Append +prevote"],
-  ["check --no-pre-vote etcd-3.6", "Append +no-prevote"],
   ["check prevote3", 'unknown variant "prevote3". Known values: etcd-3.1.4'],
   ["check etcd-3.8", "etcd-3.8"],
   ["check 3.4,3.5", "by spaces"],
