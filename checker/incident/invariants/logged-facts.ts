@@ -3,8 +3,7 @@
  * single line, so it stays true however many other lines are missing.
  */
 
-import { remove } from "es-toolkit";
-
+import { memoizeByObject } from "#model/memoize.ts";
 import { isLeaderMessageType } from "#traces/format/election-events.ts";
 import type { MemberHistory, RaftLogLine } from "#traces/logs/history/history.ts";
 import { noMemberId } from "#traces/logs/history/identifiers.ts";
@@ -62,10 +61,51 @@ export function collectLoggedFacts(
 ): LoggedFacts {
   const facts: LoggedFacts = { leaders: [], votes: [], requests: [], logEnds: [], commits: [] };
   for (const member of members) for (const line of member.raft) addFacts(facts, { member, line });
-  // A leader's term is on disk, since its peers have voted. A sole voter that wins at once counts too.
-  for (const list of [facts.votes, facts.requests, facts.logEnds])
-    remove<TermFact>(list, (fact) => isFirstHand(fact) && unpersisted.has(fact.line));
-  return facts;
+
+  const mayBeUndone = (fact: TermFact) => isFirstHand(fact) && unpersisted.has(fact.line);
+  return {
+    // A leader's term is on disk once a peer has voted. A sole voter waits for nobody.
+    leaders: facts.leaders.filter((fact) => !mayBeUndone(fact) || !hasWonAlone(fact)),
+    votes: selectBindingVotes(facts.votes, mayBeUndone),
+    requests: facts.requests.filter((fact) => !mayBeUndone(fact)),
+    logEnds: facts.logEnds.filter((fact) => !mayBeUndone(fact)),
+    commits: facts.commits,
+  };
+}
+
+const hasWonAlone = ({ member, line, term }: TermFact): boolean =>
+  listLoneWins(member).has(`${line.process} ${term}`);
+
+/** Lists the process and the term of each election that a member won by its own vote. */
+const listLoneWins = memoizeByObject(({ id, raft }: MemberHistory): ReadonlySet<string> => {
+  const wins = raft.flatMap(({ parsed, process }, i) => {
+    const previous = raft[i - 1]?.parsed;
+    const followsOwnVote = previous?.kind === "receivedVote" && previous.fields.from === id;
+    return parsed.kind === "becameLeader" && followsOwnVote
+      ? `${process} ${parsed.fields.term}`
+      : [];
+  });
+  return new Set(wins);
+});
+
+/**
+ * Leaves out the votes that a restart may have undone, unless an earlier vote of the same term was on disk. No
+ * restart frees a member from that one, so it must not even log another.
+ *
+ * @param votes - Each member's are in the order of its lines.
+ */
+function selectBindingVotes(
+  votes: readonly VoteFact[],
+  mayBeUndone: (vote: VoteFact) => boolean,
+): VoteFact[] {
+  const onDisk = new Set<string>();
+  const binding: VoteFact[] = [];
+  for (const vote of votes) {
+    if (mayBeUndone(vote) && !onDisk.has(subjectAndTermOf(vote))) continue;
+    if (isFirstHand(vote)) onDisk.add(subjectAndTermOf(vote));
+    binding.push(vote);
+  }
+  return binding;
 }
 
 function addFacts(facts: LoggedFacts, source: LoggedLine): void {

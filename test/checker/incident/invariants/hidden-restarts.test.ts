@@ -81,3 +81,21 @@ test("a double vote is still a violation if a peer has answered the first campai
   const { violations } = await validate(cutOffStart(logs, 7));
   expect(violations.map(({ invariant }) => invariant)).toContain("VoteOncePerTerm");
 });
+
+/** Returns the logs with both files of c in one, as `cat` joins them. */
+function joinFilesOfC(logs: Logs): Logs {
+  const [previous, current] = logs.slice(-2);
+  return [...logs.slice(0, -2), { name: "c.log", text: `${previous!.text}\n${current!.text}` }];
+}
+
+test.for(range(5, 11))("joined files without %i lines make no double vote", async (count) => {
+  const { verdict, notes } = await validate(joinFilesOfC(cutOffStart(writeIncident(), count)));
+  expect(verdict).toBe("unknown");
+  expect(notes.join()).toContain("Give the whole log of every member");
+});
+
+test("a double vote in joined files is a violation if a peer has answered the first", async () => {
+  const logs = writeIncident([10.1, "c", ["$ received MsgVoteResp rejection from $a at term 3"]]);
+  const { violations } = await validate(joinFilesOfC(cutOffStart(logs, 7)));
+  expect(violations.map(({ invariant }) => invariant)).toContain("VoteOncePerTerm");
+});

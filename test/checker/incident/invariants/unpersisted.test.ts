@@ -129,6 +129,18 @@ test.for<[string, string[], string[], string[]]>([
     [countVote],
     ["VoteOncePerTerm"],
   ],
+  [
+    "a vote that was counted, and a later restart may have lost the second",
+    [...hear(3), voteFor(peerId), ...startupLines(3), voteFor(otherId), ...startupLines(3)],
+    [countVote],
+    ["VoteOncePerTerm"],
+  ],
+  [
+    "a vote, before the one that was counted and another restart",
+    [...hear(3), voteFor(otherId), ...startupLines(3), voteFor(peerId), ...startupLines(3)],
+    [countVote],
+    [],
+  ],
   ["a commit index", restartWith(5, 8), [], []],
   [
     "a commit index, and then its entries",
@@ -189,6 +201,22 @@ test("two leaders conflict after a restart, even if no line shows their votes", 
   const lead = (id: string) => `${id} became leader at term 3`;
   const ownLines = [lead(sampleMemberId), ...startupLines(2)];
   expect(await findViolations(ownLines, [lead(peerId)])).toContain("ElectionSafety");
+});
+
+test.for([
+  [2, []],
+  [3, ["ElectionSafety"]],
+] as const)("a sole voter wins term 3, and restarts in term %i", async ([term, expected]) => {
+  const lead = (id: string) => `${id} became leader at term 3`;
+  const ownVote = `${sampleMemberId} received MsgVoteResp from ${sampleMemberId} at term 3`;
+  const ownLines = [
+    ...startupLines(2),
+    candidate,
+    ownVote,
+    lead(sampleMemberId),
+    ...startupLines(term),
+  ];
+  expect(await findViolations(ownLines, [lead(peerId)])).toEqual(expected);
 });
 
 test("a log that begins within a campaign does not show that its term was persisted", async () => {
