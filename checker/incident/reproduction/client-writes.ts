@@ -13,6 +13,7 @@ import { lastIndex } from "#model/raft/log.ts";
 import type { MemberIndex } from "./episodes.ts";
 import { isRunning, type GuidedExecution } from "./guided-execution.ts";
 import { maxReplayedWrites } from "./initial-logs.ts";
+import { crossesSplit } from "./split-network.ts";
 
 /**
  * Makes one client write that a logged index calls for. Returns false if none does.
@@ -45,7 +46,8 @@ function isWriteDue(
   }
   function wouldReceive(member: MemberIndex): boolean {
     const { up, isolated } = members[member]!;
-    return member === leader || (up && !isolated && !isLeaderIsolated);
+    const isCutOff = isolated || isLeaderIsolated || crossesSplit(context.split, leader, member);
+    return member === leader || (up && !isCutOff);
   }
   const listUnreachedEnds = (member: MemberIndex) =>
     listLogEnds(member).filter(

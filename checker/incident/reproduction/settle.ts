@@ -25,6 +25,7 @@ import { toMemberIndex, type MemberIndex } from "./episodes.ts";
 import { electionLineKinds } from "./expected-lines.ts";
 import { isRunning, type GuidedExecution } from "./guided-execution.ts";
 import { isAheadOf } from "./initial-logs.ts";
+import { crossesSplit } from "./split-network.ts";
 
 /** Takes all steps that need no choice, but none after the last line. */
 export function settle(execution: GuidedExecution): void {
@@ -32,6 +33,7 @@ export function settle(execution: GuidedExecution): void {
     // Silent steps come first, since they build the Raft logs that the next lines will show.
     const hasStepped =
       deliverOne(execution, "silent") ||
+      loseAppendAtSplit(execution) ||
       writeOne(execution) ||
       deliverOne(execution, "printing") ||
       crashOne(execution);
@@ -179,7 +181,9 @@ const countAlike = ({ inbox }: Member, { from, type, term }: Message): number =>
 function crashOne(execution: GuidedExecution): boolean {
   for (const [i, { inbox, node }] of execution.members.entries()) {
     if (!execution.hasLog(i) || !execution.mayHaveExited(i)) continue;
-    const wouldLog = inbox.some(({ message }) => message.term > node.term);
+    const wouldLog = inbox.some(
+      ({ message }) => message.term > node.term && !isAtSplit(execution, message),
+    );
     if (wouldLog && execution.take(i, "crash")) return true;
   }
   return false;
@@ -192,17 +196,41 @@ function holdOrLoseInbox(execution: GuidedExecution, receiver: MemberIndex): voi
 
     // A delay that the logs themselves show is no assumption of ours, and costs nothing.
     const link = nameLink(message);
-    if (!execution.faultyLinks.includes(link) && !mustArriveOutdated(execution, message)) {
+    const isExpected = isAtSplit(execution, message) || mustArriveOutdated(execution, message);
+    if (!execution.faultyLinks.includes(link) && !isExpected) {
       execution.faultyLinks = [...execution.faultyLinks, link];
       execution.linkFaults += 1;
     }
-    if (isNeededLater(execution, receiver, message)) continue;
-
-    const member = execution.members[receiver]!;
-    const after = dequeueMessage(member, member.inbox.indexOf(envelope));
-    const action = { kind: "lose", member: member.node.id, message } as const;
-    execution.apply(receiver, createTransitionWithoutRaftStep(action, after));
+    if (!isNeededLater(execution, receiver, message)) lose(execution, receiver, envelope);
   }
+}
+
+/** Loses one append that a split holds up. Those of many writes would otherwise fill the inbox. */
+function loseAppendAtSplit(execution: GuidedExecution): boolean {
+  for (const receiver of execution.context.split) {
+    const envelope = execution.members[receiver]!.inbox.find(
+      ({ message }) =>
+        message.type === "MsgApp" &&
+        isAtSplit(execution, message) &&
+        !isNeededLater(execution, receiver, message),
+    );
+    if (envelope !== undefined && lose(execution, receiver, envelope)) return true;
+  }
+  return false;
+}
+
+const isAtSplit = ({ context }: GuidedExecution, { from, to }: Message): boolean =>
+  crossesSplit(context.split, toMemberIndex(from), toMemberIndex(to));
+
+function lose(
+  execution: GuidedExecution,
+  receiver: MemberIndex,
+  envelope: Member["inbox"][number],
+): boolean {
+  const member = execution.members[receiver]!;
+  const after = dequeueMessage(member, member.inbox.indexOf(envelope));
+  const action = { kind: "lose", member: member.node.id, message: envelope.message } as const;
+  return execution.apply(receiver, createTransitionWithoutRaftStep(action, after));
 }
 
 /** Tests whether a pending line shows the message's arrival, or the answer to it. */

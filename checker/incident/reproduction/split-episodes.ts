@@ -12,7 +12,7 @@
 
 import type { CausallyOrderedEvents } from "#traces/logs/history/causal-order.ts";
 import type { LogHistory } from "#traces/logs/history/history.ts";
-import { noMemberId } from "#traces/logs/history/identifiers.ts";
+import { isMemberId, noMemberId } from "#traces/logs/history/identifiers.ts";
 import {
   findMemberRestartedInEpisode,
   listEpisodeLines,
@@ -212,7 +212,7 @@ const usualClusterSize = 3;
 function createCursors({ history }: OrderedLogs): MemberCursor[] {
   const { members, absent, clusterSize } = history;
   // A member that is known only by its name has no Raft lines to reproduce.
-  const identified = [...members, ...absent].filter(({ id }) => /^[0-9a-f]{1,16}$/.test(id));
+  const identified = [...members, ...absent].filter(({ id }) => isMemberId(id));
   const cursors = identified.map(({ id, name }) => {
     const log = members.find((member) => member.id === id);
     return new MemberCursor(id, name ?? id, log);

@@ -26,3 +26,6 @@ export type MemberKey = MemberId | MemberName | FilePath;
 
 /** The ID that Raft logs for "no member", as in `vote: 0`. */
 export const noMemberId: MemberId = "0";
+
+/** Tests whether a member is known by its ID, and not only by its name or its log. */
+export const isMemberId = (key: string): boolean => /^[0-9a-f]{1,16}$/.test(key);
