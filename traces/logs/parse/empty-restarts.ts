@@ -116,6 +116,12 @@ function findOlderCluster(
     ({ parsed }) => parsed.kind === "becameFollower" && parsed.fields.term === 1,
   );
   const first = peer.raft[0] ?? peer.server.find(({ event }) => "peer" in event);
-  if (!foundsCluster || first === undefined || peer.raft.some(isEmptyStart)) return undefined;
+  if (!foundsCluster || first === undefined || peer.raft.some(showsNewCluster)) return undefined;
   return (measureGapMs(first, start) ?? 0) > usualClockErrorMs ? first : undefined;
+}
+
+/** A founder is in term 1 until it campaigns, and has only entries of that term until there is a leader. */
+function showsNewCluster({ parsed }: RaftLogLine): boolean {
+  if ("logTerm" in parsed.fields && parsed.fields.logTerm <= 1) return true;
+  return (readOwnTerm(parsed) ?? Infinity) <= 1;
 }

@@ -16,13 +16,14 @@ import { groupToMap } from "#traces/util/group.ts";
 import { UnreadableLogsError } from "./errors.ts";
 import { findProcessStarts } from "./process-starts.ts";
 import type { LogRecord, MemberLogRecords, ParsedLogFile } from "./record.ts";
+import { joinUnidentifiedLogs } from "./unidentified-logs.ts";
 
 /** Bounds the cost of comparing members pairwise. Real clusters are far smaller. */
 const maxMembers = 200;
 
 /** @throws UsageError if the logs have more writers than one cluster can, or a file hides a second writer. */
 export function attributeRecords(logs: readonly ParsedLogFile[]) {
-  const memberLogs = logs.flatMap(splitByWriter);
+  const memberLogs = joinUnidentifiedLogs(logs.flatMap(splitByWriter));
   memberLogs.forEach(rejectReportOnItself);
   const count = new Set(memberLogs.map(({ id }) => id)).size;
   if (count > maxMembers)
