@@ -15,7 +15,9 @@ import { formatCountWithNoun } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { chooseOutage } from "./choose-outage.ts";
 import { findPendingDisruptions, type PendingDisruption } from "./disruption.ts";
+import type { FactOf } from "./facts.ts";
 import { prepareLogs, type Logs } from "./logs.ts";
+import { findLongerStalls } from "./longer-stall.ts";
 import { findOutages, type ExplainedOutage } from "./outages.ts";
 import { findDifferences, resolveSettings, type Difference, type Settings } from "./settings.ts";
 
@@ -33,6 +35,8 @@ export interface Analysis {
   readonly settings: Settings;
   readonly differences: readonly Difference[];
   readonly pending: readonly PendingDisruption[];
+  /** The stalls that stopped the cluster for longer than the chosen outage, but caused no election. */
+  readonly longerStalls: readonly FactOf<"stalled">[];
 }
 
 /** @throws UsageError if the selected outage does not exist, or an option contradicts the logs. */
@@ -48,7 +52,8 @@ export function analyzeLogs(history: LogHistory, options: AnalysisOptions = {}):
   // A higher term does no harm where there is no leader to depose.
   const mayHaveLeader = history.reset === null && !outages.some(leavesNoLeader);
   const pending = mayHaveLeader ? findPendingDisruptions(logs) : [];
-  return { logs, outages, outage, settings, differences, pending };
+  const longerStalls = outage === null ? [] : findLongerStalls(outage, outages, logs);
+  return { logs, outages, outage, settings, differences, pending, longerStalls };
 }
 
 const leavesNoLeader = ({ isOngoing, isClusterWide, cause }: ExplainedOutage): boolean =>

@@ -11,6 +11,8 @@
 
 import { uniq, uniqBy } from "es-toolkit";
 
+import type { MemberHistory } from "#traces/logs/history/history.ts";
+import { readOwnTerm } from "#traces/logs/history/missing-lines.ts";
 import { listExits, listRunning, selectAbsences } from "./absences.ts";
 import { listDeaths } from "./deaths.ts";
 import { isKind, lacksLeader, leaderOf, sliceByTime, type Fact, type FactOf } from "./facts.ts";
@@ -198,28 +200,49 @@ function mayHaveRestarted(
 
 function toOutage(span: Span, logs: Logs): Outage {
   const facts = listFactsIn(span, logs);
-  const members = listWitnesses(span, facts, logs);
+  const endedTerm = findEndedTerm(span, logs);
+  const members = listWitnesses(span, facts, endedTerm, logs);
+  // A term has one leader, so nobody leads between that one's resignation and the win of the next term.
+  const isVacancy = span.last.kind === "elected" && span.last.term - 1 === endedTerm;
   return {
     ...span,
     facts,
     members,
-    isClusterWide: leaveNoQuorum(members, span.trigger.timeMs, logs),
+    isClusterWide: isVacancy || leaveNoQuorum(members, span.trigger.timeMs, logs),
     isOngoing: leaderOf(span.last) === null,
     timeoutMs: logs.timeoutMsOf(span.trigger),
   };
 }
 
+/** Returns the term whose leader has resigned with a span's trigger, or null if the lines show none. */
+function findEndedTerm({ trigger, formerLeader }: Span, logs: Logs): number | null {
+  if (trigger.member !== formerLeader) return null;
+  if (trigger.kind === "lostQuorum") return trigger.term;
+  if (trigger.kind === "deposed") return trigger.oldTerm;
+  if (!isKind(trigger, "exited", "failed", "started")) return null;
+
+  const wins = sliceByTime(logs.listFacts("elected"), 0, trigger.timeMs);
+  return wins.findLast(({ member }) => member === formerLeader)?.term ?? null;
+}
+
 /**
  * Lists the members whose own logs show that they had no leader throughout a span. One whose log begins
- * late or ends early may have had a leader in the rest of it, unless it was gone.
+ * late or ends early may have had a leader in the rest of it, unless it was gone, or was still in the term
+ * whose leader had resigned.
  */
-function listWitnesses({ trigger, last }: Span, facts: readonly Fact[], logs: Logs): string[] {
+function listWitnesses(
+  { trigger, last }: Span,
+  facts: readonly Fact[],
+  endedTerm: number | null,
+  logs: Logs,
+): string[] {
   const quietMs = maxQuietTimeouts * logs.timeoutMsOf(trigger);
   const goneAtEnd = selectAbsences(logs.absences, last.timeMs, last.timeMs - quietMs);
 
   function coversSpan({ member, source }: Fact): boolean {
     const lines = logs.order.byMember.get(source.member.id)!;
-    if (lines[0]!.timeMs > trigger.timeMs + quietMs) return false;
+    const beginsLate = lines[0]!.timeMs > trigger.timeMs + quietMs;
+    if (beginsLate && readFirstTerm(source.member) !== endedTerm) return false;
     return (
       lines.at(-1)!.timeMs >= last.timeMs - quietMs ||
       goneAtEnd.some((each) => each.member === member)
@@ -236,4 +259,10 @@ function listWitnesses({ trigger, last }: Span, facts: readonly Fact[], logs: Lo
   );
   const deaths = listDeaths(trigger.timeMs, trigger.timeMs, logs);
   return uniq([...signs.filter(coversSpan), ...deaths].map(({ member }) => member));
+}
+
+/** Returns the term in which a member's log begins, or undefined if no line states one. */
+function readFirstTerm({ raft }: MemberHistory): number | undefined {
+  const first = raft.find(({ parsed }) => readOwnTerm(parsed) !== undefined);
+  return first && readOwnTerm(first.parsed);
 }

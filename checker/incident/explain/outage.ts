@@ -38,8 +38,10 @@ export interface Outage extends Span {
   readonly facts: readonly Fact[];
   /** The members that logged that they had no leader. */
   readonly members: readonly string[];
-  /** Whether the other members are too few to have had one. */
+  /** Whether the logs rule out that the other members had one, as they do if those are too few. */
   readonly isClusterWide: boolean;
+  /** The leader's stall, if only that makes a minority's outage the cluster's. */
+  readonly stallOfLeader?: FactOf<"stalled">;
   /** Whether no later fact shows its end. */
   readonly isOngoing: boolean;
   readonly timeoutMs: number;
@@ -102,9 +104,19 @@ export function beganWithTimeout({ trigger, facts }: Outage): boolean {
  * If a majority dies at once, no survivor may be left to campaign, and the outage first shows in a start.
  * Returns the absences that had by then left no quorum for a timeout or more, in the order of their lines.
  */
-export function findSilentLossOfQuorum({ trigger, timeoutMs }: Outage, logs: Logs): Absence[] {
+export function findSilentLossOfQuorum(
+  { trigger, facts, timeoutMs }: Outage,
+  logs: Logs,
+): Absence[] {
   if (trigger.kind !== "started") return [];
-  const [startMs, endMs] = [trigger.timeMs - timeoutMs, trigger.timeMs];
+  // One follower's start proves no outage, so it is not the trigger. But it ends one of the absences.
+  const starts = selectFacts(sliceByTime(facts, 0, trigger.timeMs), "started");
+  const losses = starts.map(({ timeMs }) => listAbsentMajority(timeMs - timeoutMs, timeMs, logs));
+  return losses.find((absences) => absences.length > 0) ?? [];
+}
+
+/** Lists the first absences that left no quorum from `startMs` to `endMs`. It is empty if there was one. */
+function listAbsentMajority(startMs: number, endMs: number, logs: Logs): Absence[] {
   const deaths = listDeaths(startMs, endMs, logs);
   // After an exit, a member may have run again without a log.
   const exits = selectAbsences(logs.absences, startMs, endMs).filter(
@@ -155,7 +167,8 @@ export function measureOutage(outage: Outage, logs: Logs): Length | null {
   const waitMs = beganWithTimeout(outage)
     ? measureMinWaitMs(trigger)
     : measureSilenceMs(outage, logs);
-  return { ms: Math.max(0, measureLoggedMs(outage) - resolutionMs) + waitMs, isExact };
+  const shownMs = Math.max(0, measureLoggedMs(outage) - resolutionMs) + waitMs;
+  return { ms: Math.min(shownMs, outage.stallOfLeader?.durationMs ?? Infinity), isExact };
 }
 
 /** The leader may have served for a tick after its last heartbeat, and the first tick after that comes early. */

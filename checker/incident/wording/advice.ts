@@ -5,12 +5,14 @@
  *     Fix  Enable PreVote, so that a member raises its term only if it could win.
  *          Set --pre-vote on every member.
  *
- *     1. Restart one member at a time with --pre-vote, and the leader last.
- *     2. Before each restart, wait until every member is healthy, …
+ *     2. Restart one member at a time with --pre-vote, and the leader last.
+ *     3. Before each restart, wait until every member is healthy, …
  *
  * The way to a change can do more harm than the outage did. For example, the first member that restarts with
  * shorter timers and without PreVote can block all elections. So advice.test.ts checks the states on the way
  * to each {@link Change}, and safeguards.test.ts demands each precaution in these texts.
+ *
+ * What an upgrade requires besides that is left to etcd's own guides, which change with its releases.
  */
 
 import { findVariant } from "#checker/incident/explain/models.ts";
@@ -19,7 +21,12 @@ import { findImpliedBugFix } from "#model/cluster/variants/releases.ts";
 import { formatList } from "#traces/util/format.ts";
 
 export type Change =
-  | { readonly kind: "preVote"; readonly mayNeedUpgrade: boolean }
+  /** `enabled` lists the members that have PreVote when the logs end. */
+  | {
+      readonly kind: "preVote";
+      readonly mayNeedUpgrade: boolean;
+      readonly enabled: readonly string[];
+    }
   | { readonly kind: "longerTimers"; readonly member: string }
   | { readonly kind: "upgrade" | "equalTimers" | "defaultTimers" };
 
@@ -45,7 +52,10 @@ export function describeChanges(
   missingLeader: MissingLeader | null = null,
 ): Advice {
   const fix = changes.map(describeChange).join(" ");
-  const steps = changes.flatMap((change) => listSteps(change, changes, first));
+  const restarts = changes.flatMap((change) => listSteps(change, changes, first));
+  const steps = changes.every(({ kind }) => kind === "upgrade")
+    ? restarts
+    : [whereToSet, ...restarts];
   if (missingLeader === null) return { fixes: [fix], steps };
   return {
     fixes: [fix, describeUrgentAdvice(missingLeader)],
@@ -53,16 +63,25 @@ export function describeChanges(
   };
 }
 
+/** A flag that etcd ignores leaves the fault in place, and one that it refuses keeps the member down. */
+const whereToSet =
+  "Put a setting where the member has its others: in flags, in ETCD_ variables or in its --config-file. etcd ignores flags if it has that file, and does not start if a flag repeats a variable.";
+
+const upgradeGuide = "https://etcd.io/docs/latest/upgrades/";
+
 const sameTimers = "the same --heartbeat-interval and --election-timeout";
 
 function describeChange(change: Change): string {
   const purpose = "Enable PreVote, so that a member raises its term only if it could win.";
   switch (change.kind) {
-    case "preVote":
-      if (!change.mayNeedUpgrade) return `${purpose} Set --pre-vote on every member.`;
-      return `${purpose} Set --pre-vote on every member, which needs etcd 3.4 or later.`;
+    case "preVote": {
+      const { enabled, mayNeedUpgrade } = change;
+      const condition = mayNeedUpgrade ? ", which needs etcd 3.4 or later" : "";
+      if (enabled.length === 0) return `${purpose} Set --pre-vote on every member${condition}.`;
+      return `PreVote lets a member raise its term only if it could win, and is already enabled on ${formatList(enabled)}. Make sure that every other member has --pre-vote too${condition}.`;
+    }
     case "upgrade":
-      return `${purpose} That needs etcd 3.4 with --pre-vote, or 3.5 or later.`;
+      return `${purpose} That needs an upgrade: it is the default since etcd 3.5.`;
     case "longerTimers":
       return `Give ${change.member} ${sameTimers} as the others.`;
     case "equalTimers":
@@ -121,15 +140,25 @@ function listSteps(change: Change, all: readonly Change[], first: readonly strin
 
   switch (change.kind) {
     case "preVote": {
-      const steps = [`Restart one member at a time with --pre-vote${order}.`, wait, finishPreVote];
+      const canSkip = change.enabled.length > 0 && all.every(({ kind }) => kind !== "longerTimers");
+      const skip = canSkip ? " Skip those that have it." : "";
+      const steps = [
+        `Restart one member at a time with --pre-vote${order}.${skip}`,
+        wait,
+        finishPreVote,
+      ];
       if (!change.mayNeedUpgrade) return steps;
-      return ["Make sure that every member runs etcd 3.4 or later.", ...steps];
+      return [
+        `Make sure that every member runs etcd 3.4 or later. To upgrade, follow ${upgradeGuide}`,
+        ...steps,
+      ];
     }
     case "upgrade":
       return [
-        `Upgrade one minor release at a time. ${finishPreVote}`,
-        `For each release, restart one member at a time${order}.`,
+        `Upgrade one minor release at a time, from its latest patch. Follow etcd's guide, which rules out some rolling upgrades, as to 3.5 with auth enabled: ${upgradeGuide}`,
+        `In a rolling upgrade, restart one member at a time${order}.`,
         wait,
+        `${finishPreVote} etcd 3.4 has it only with --pre-vote.`,
         describeLastRelease(),
       ];
     case "longerTimers":
@@ -149,8 +178,8 @@ function listSteps(change: Change, all: readonly Change[], first: readonly strin
 }
 
 function describeLastRelease(): string {
-  const [withOption, ...byDefault] = ["3.4", "3.5", "3.6"].map(findSoundPatch);
-  return `End on ${withOption} with --pre-vote, on ${byDefault.join(" or ")}, or on a later patch. Earlier patches can serve stale reads.`;
+  const patches = formatList(["3.4", "3.5", "3.6"].map(findSoundPatch));
+  return `End on the latest patch of a release that etcd still supports. Patches before ${patches} can serve stale reads.`;
 }
 
 /** Returns the first patch release with the last known fix. Earlier ones can serve a stale read. */

@@ -8,11 +8,12 @@
 import { compact, partition, uniq } from "es-toolkit";
 
 import type { Absence } from "#checker/incident/explain/absences.ts";
+import type { Analysis } from "#checker/incident/explain/analysis.ts";
 import type { ExplainedOutage } from "#checker/incident/explain/outages.ts";
 import type { Disruption } from "#checker/incident/explain/disruption.ts";
 import { isSilenceOf } from "#checker/incident/explain/evidence.ts";
 import { selectFacts, sliceByTime } from "#checker/incident/explain/facts.ts";
-import type { Difference } from "#checker/incident/explain/settings.ts";
+import { resolveSettings, type Difference } from "#checker/incident/explain/settings.ts";
 import type { Statement } from "#checker/incident/schema.ts";
 import type { LoggedServerSettings, LogLine, MemberHistory } from "#traces/logs/history/history.ts";
 import { formatDuration, formatList } from "#traces/util/format.ts";
@@ -153,6 +154,25 @@ export function describeDifference(difference: Difference): Statement {
     sentences.join(" "),
     [fastest, slowest].flatMap((process) => findSettingLine("electionMs", process) ?? []),
   );
+}
+
+/** Says which members have got PreVote since a disruption, so that nobody enables it a second time. */
+export function describeLaterPreVote({ outage, settings, logs }: Analysis): Statement[] {
+  if (outage?.cause.kind !== "disruption") return [];
+  const earlier = settings.processes
+    .filter((each) => each.settings.preVote === true)
+    .map(({ name }) => name);
+  const changed = resolveSettings(Infinity, logs).processes.filter(
+    (each) => each.settings.preVote === true && !earlier.includes(each.name),
+  );
+  if (changed.length === 0) return [];
+  const lines = changed.flatMap((process) => findSettingLine("preVote", process) ?? []);
+  return [
+    citeLines(
+      `Since then, ${formatNames(changed)} ${changed.length === 1 ? "has" : "have"} run with PreVote.`,
+      lines,
+    ),
+  ];
 }
 
 const formatNames = (processes: readonly MemberHistory[]): string =>

@@ -3,7 +3,7 @@
  * names a leader, or the loss of one. So with a gap, no all-clear is given.
  */
 
-import { compact } from "es-toolkit";
+import { compact, takeRightWhile } from "es-toolkit";
 
 import { doOthersKeepLeader } from "#checker/incident/explain/disruption.ts";
 import { lacksLeader, leaderOf } from "#checker/incident/explain/facts.ts";
@@ -18,7 +18,8 @@ import {
   listTermJumps,
   midStepKinds,
 } from "#traces/logs/history/missing-lines.ts";
-import { formatCountWithNoun, formatList } from "#traces/util/format.ts";
+import { formatList } from "#traces/util/format.ts";
+import { groupToMap } from "#traces/util/group.ts";
 import { citeFacts, citeLines, formatMembers } from "./statement.ts";
 import { readAddedMember } from "./unexplained.ts";
 
@@ -44,15 +45,18 @@ export function listMissingLines(history: LogHistory): Statement[] {
   const { members, sources, reset } = history;
   const gaps: Statement[] = [];
 
-  if (reset === null && !showsInfoLevel(history))
-    gaps.push(citeLines('No line has the level "info", at which etcd logs its elections.', []));
+  if (reset === null && !showsInfoLevel(history) && !showsOnlyFailedStarts(history)) {
+    const text =
+      'etcd logs its elections at the level "info". Apart from its start-up and its errors, no line has that level.';
+    gaps.push(citeLines(text, []));
+  }
 
   const filtered = listFilteredMembers(members).map(({ name }) => name);
   if (filtered.length > 0)
     gaps.push(citeLines(`A filter has removed lines of ${formatList(filtered)}.`, []));
 
-  for (const { file, cutLines } of sources.filter((source) => source.cutLines > 0))
-    gaps.push(citeLines(`${file}: a pager has cut ${formatCountWithNoun(cutLines, "line")}.`, []));
+  for (const { file } of sources.filter(({ cutLines }) => cutLines > 0))
+    gaps.push(citeLines(`${file} has cut lines, so events may be missing.`, []));
 
   const [jump] = members.flatMap(listTermJumps);
   if (jump !== undefined)
@@ -111,7 +115,7 @@ const midElectionKinds = [...midStepKinds, "becameLeader", "electedLeader"];
 export const listSignsOfUnseenOutage = (logs: Logs): Statement[] =>
   logs.history.reset === null
     ? [
-        ...findPartialElection(logs.history),
+        ...findPartialElection(logs),
         ...findMissingQuorum(logs),
         ...findDoubtfulStarts(logs),
         ...findStartsWithoutLeader(logs),
@@ -162,17 +166,55 @@ function findStartsWithoutLeader({ facts, listFacts }: Logs): Statement[] {
   return [citeFacts(`${formatMembers(starts)} started, but no line names a leader.`, starts)];
 }
 
-function findPartialElection({ members }: LogHistory): Statement[] {
+function findPartialElection(logs: Logs): Statement[] {
+  const { members } = logs.history;
   const signs = members.flatMap(({ raft }) =>
     raft.filter(
       ({ parsed }, i) =>
         readFormerLeader(parsed) !== null || (i === 0 && midElectionKinds.includes(parsed.kind)),
     ),
   );
-  return signs
+  return [...signs, ...listOpenCampaigns(logs)]
     .slice(0, 1)
     .map((line) => citeLines("The logs show only a part of this election.", [line]));
 }
+
+/** Lists each member's last line about a campaign, its own or another's, after which it names no leader. */
+function listOpenCampaigns({ history, facts }: Logs): RaftLogLine[] {
+  const namesLeader = ({ parsed }: RaftLogLine) =>
+    parsed.source === "node" && parsed.kind !== "lostLeader";
+  const isLeaderNamed = facts.some((fact) => leaderOf(fact) !== null);
+  return history.members.flatMap(({ raft }) => {
+    const since = takeRightWhile(raft, (line) => !namesLeader(line));
+    // Requests can arrive long after their election, so once a leader is known, only a campaign itself counts.
+    const isSign = ({ parsed }: RaftLogLine) =>
+      ownCampaignKinds.includes(parsed.kind) ||
+      (!isLeaderNamed && voteRequestKinds.includes(parsed.kind));
+    return since.findLast(isSign) ?? [];
+  });
+}
+
+const ownCampaignKinds = [
+  "startingElection",
+  "becamePreCandidate",
+  "becameCandidate",
+  "sentVoteRequest",
+];
+const voteRequestKinds = ["castVote", "rejectedVote", "leaseNotExpired"];
+
+/** A process that exits this soon after its first line has had no election to log. */
+const maxFailedStartMs = 1000;
+
+const showsOnlyFailedStarts = ({ members }: LogHistory): boolean =>
+  members.length > 0 &&
+  members.every(({ raft }) => raft.length === 0) &&
+  members.every(({ processes, server }) =>
+    [...groupToMap(server, ({ process }) => process)].every(([process, lines]) => {
+      const { begins, end } = processes[process]!;
+      const runMs = (lines.at(-1)!.timestamp?.ms ?? Infinity) - (lines[0]!.timestamp?.ms ?? 0);
+      return begins && end === "panic" && runMs <= maxFailedStartMs;
+    }),
+  );
 
 /** The lines that Raft logs as warnings. */
 const warningKinds = ["quorumNotActive", "tickMissed", "changeNotApplied", "notPromotable"];

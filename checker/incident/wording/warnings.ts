@@ -4,11 +4,16 @@
  * must not hide them.
  */
 
-import { intersection, uniqBy } from "es-toolkit";
+import { intersection, minBy, uniqBy } from "es-toolkit";
 
 import type { Analysis } from "#checker/incident/explain/analysis.ts";
 import type { PendingDisruption } from "#checker/incident/explain/disruption.ts";
-import { selectFacts, selectWorstStall, sliceByTime } from "#checker/incident/explain/facts.ts";
+import {
+  selectFacts,
+  selectWorstStall,
+  sliceByTime,
+  type FactOf,
+} from "#checker/incident/explain/facts.ts";
 import type { Logs } from "#checker/incident/explain/logs.ts";
 import type { Outage } from "#checker/incident/explain/outage.ts";
 import type { Statement } from "#checker/incident/schema.ts";
@@ -23,27 +28,48 @@ import { formatDuration, formatTimesOccurred } from "#traces/util/format.ts";
 import { groupToMap } from "#traces/util/group.ts";
 import { describeStalls, listReportsAround } from "./circumstances.ts";
 import { describeReports, isAboutExit, type Report } from "./connections.ts";
-import { citeFacts, citeLines, formatTime } from "./statement.ts";
+import {
+  citeFacts,
+  citeLines,
+  formatAtTimes,
+  formatMembers,
+  formatStall,
+  formatTime,
+} from "./statement.ts";
 
 /** @param told - The other statements of the answer. */
-export function listWarnings(
-  { pending, outage, logs }: Analysis,
-  told: readonly Statement[],
-): Statement[] {
+export function listWarnings(analysis: Analysis, told: readonly Statement[]): Statement[] {
+  const { pending, outage, longerStalls, logs } = analysis;
   const citedLines = new Set(told.flatMap(({ lines }) => lines.map(formatLocation)));
   const isCited = (line: SourceLocation) => citedLines.has(formatLocation(line));
   const aroundOutage = new Set(outage === null ? [] : listReportsAround(outage, logs));
   const isTold = (report: Report) =>
     aroundOutage.has(report) || isCited(report.source.line.location);
 
+  // The title names the longer stalls, so these must cite them.
+  const otherStalls = logs
+    .listFacts("stalled")
+    .filter(({ member }) => longerStalls.every((stall) => stall.member !== member));
   const losses = listLosses(logs).filter(({ reports }) => !reports.some(isTold));
   return [
     ...pending.map(describePendingDisruption),
     ...logs.history.members.flatMap(describeCrashLoop),
-    ...describeStalls(logs.listFacts("stalled")).filter(({ lines }) => !lines.some(isCited)),
+    ...describeStalls([...longerStalls, ...otherStalls]).filter(
+      ({ lines }) => !lines.some(isCited),
+    ),
     ...describeLosses(selectFirstAndLast(losses)),
     ...quoteUnattributed(outage, logs),
   ];
+}
+
+/** Words the stalls that stopped the cluster for longer than the outage that is explained. */
+export function describeLongerStalls(stalls: readonly FactOf<"stalled">[]): string {
+  const shortest = minBy(stalls, ({ durationMs }) => durationMs)!;
+  const what =
+    stalls.length > 1 && shortest.isDisk
+      ? `waited for their disks for ${formatDuration(shortest.durationMs)}`
+      : formatStall(shortest);
+  return `A stall without an election lasted longer: ${formatMembers(stalls)} reported${formatAtTimes(stalls)} that ${stalls.length > 1 ? "they" : "it"} had ${what}.`;
 }
 
 const formatLocation = ({ file, line }: SourceLocation): string => `${file}:${line}`;

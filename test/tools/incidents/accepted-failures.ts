@@ -31,6 +31,13 @@ export const acceptedFailures: readonly AcceptedFailure[] = [
       line tells that from a slow disk.`,
   },
   {
+    law: "members",
+    recording: "readd-3.4",
+    inputs: "grep-word.0",
+    reason: `A member is removed, and added again under a new ID. grep has dropped both changes, so the lines
+      name four IDs. The answer calls the number of voters a guess, and asks for whole logs.`,
+  },
+  {
     law: "statements",
     recording: "11069-etcd-3.4.16",
     inputs: "grep-word.2",

@@ -4,6 +4,7 @@ import { generateRearrangedLogs, type TransformedIncidentLogs } from "./collecti
 import type { Recording } from "./corpus.ts";
 import { generateCutLogs } from "./cuts.ts";
 import { generateLogExcerpts } from "./excerpts.ts";
+import { generateLateFollowerLogs } from "./step-downs.ts";
 
 export interface Input extends TransformedIncidentLogs {
   /** Rearranged logs have all lines, but their clocks and the names of their files can differ from the truth. */
@@ -26,13 +27,16 @@ export const listCuts = (recording: Recording, rounds: number): Input[] =>
     mayOverlap: cut.label.startsWith("overlap"),
   }));
 
+export const listLateFollowers = ({ logs }: Recording): Input[] =>
+  [...generateLateFollowerLogs(logs)].map((each) => ({ ...each, kind: "cut" }));
+
 /** In four rounds, each kind of cut has had all of its arguments. */
 const allRounds = 4;
 
 /** Lists all inputs but the whole logs. Only a recording with a schedule has excerpts and rearranged logs. */
 export function listDerivedInputs(recording: Recording): Input[] {
   const { scheduled } = recording;
-  const cuts = listCuts(recording, allRounds);
+  const cuts = [...listCuts(recording, allRounds), ...listLateFollowers(recording)];
   if (scheduled === null) return cuts;
   return [
     ...cuts,

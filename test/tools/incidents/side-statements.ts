@@ -95,7 +95,7 @@ function isBadAdvice(
   if (fix.includes("wait for the disk")) return !hasSlowDisks;
   const safeWay = /one member at a time.* Before each restart, wait until every member is healthy/;
   if (!safeWay.test(steps.join(" "))) return true;
-  if (fix.includes("Enable PreVote")) return schedule.preVote;
+  if (/Enable PreVote|has --pre-vote too/.test(fix)) return schedule.preVote;
   // All members of a recording have the same timers.
   if (fix.includes("the same --heartbeat-interval")) return true;
   return fix.includes("default timers") && (hasSlowDisks || !schedule.preVote);

@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 
 import { prepareLogs } from "#checker/incident/explain/logs.ts";
-import { depose, hear, start, stop, writeLogs } from "#test/checker/incident/script.ts";
+import { depose, hear, start, stop, writeLogs, type Step } from "#test/checker/incident/script.ts";
 import { readLogs } from "#traces/logs/parse/read-logs.ts";
 
 const reject = (type: string, index: number, vote: string) =>
@@ -185,4 +185,18 @@ test.for<[string, string[], object[]]>([
     text: log.text.replace(/.*name = a\n/, ""),
   }));
   expect(prepareLogs(await readLogs(excerpts)).facts).toMatchObject(expected);
+});
+
+test.for<[string, number[], number | undefined]>([
+  ["that stop", [5, 10], undefined],
+  ["that go on until one is news", [5, 10, 15, 20], 5],
+  ["that stop, and begin again", [5, 20], 20],
+])("failed probes after a connection %s", async ([, seconds, firstSecond]) => {
+  const logs = writeLogs(
+    [0, "a", [candidate, active]],
+    ...seconds.map((each): Step => [each, "a", [probe]]),
+  );
+  const { facts, listFacts } = prepareLogs(await readLogs(logs));
+  const [report] = listFacts("disconnected");
+  expect(report && Math.round((report.timeMs - facts[0]!.timeMs) / 1000)).toBe(firstSecond);
 });

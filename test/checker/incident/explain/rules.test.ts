@@ -146,7 +146,7 @@ describe("causes", () => {
     );
     expect(title).toMatch(/no stable leader for 1\.0 s after c rejoined$/);
     expect(fixes.join()).toMatch(/^Enable PreVote.*Set --pre-vote on every member\.$/);
-    expect(steps[0]).toBe("Restart one member at a time with --pre-vote, and the leader last.");
+    expect(steps[1]).toBe("Restart one member at a time with --pre-vote, and the leader last.");
   });
 
   const slow = (member: string): Step => [0.1, member, ["election = 5000ms"]];
@@ -337,7 +337,7 @@ describe("more than an election problem", () => {
   });
 
   test.for([
-    ["an unreadable log", [...writeLogs(...bootstrap), { name: "d.log", text: "?" }]],
+    ["an unreadable log", [...writeLogs(...bootstrap).slice(0, 2), { name: "d.log", text: "?" }]],
     ["the exit of a quorum", writeLogs(...bootstrap, [5, "b", stop], [6, "c", stop])],
     ["an empty start in the only log", writeLogs(...bootstrap).slice(0, 1)],
     [

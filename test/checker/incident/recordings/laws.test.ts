@@ -12,6 +12,7 @@ import { readCorpus, type Recording } from "#test/tools/incidents/corpus.ts";
 import {
   listCuts,
   listDerivedInputs,
+  listLateFollowers,
   selectWholeLogs,
   type Input,
 } from "#test/tools/incidents/inputs.ts";
@@ -31,6 +32,7 @@ test("the answers about whole logs obey the laws", async () => {
 
 slowTest("one cut of each kind may only weaken an answer", async () => {
   expect(await listNewFailures((recording) => listCuts(recording, 1))).toEqual([]);
+  expect(await listNewFailures(listLateFollowers)).toEqual([]);
 });
 
 extendedTest("fewer lines, or other clocks and files, may only weaken an answer", async () => {

@@ -1,11 +1,14 @@
 /** Tests the answers on recordings of real servers. */
 
+import { stripVTControlCharacters } from "node:util";
+
 import { expect, test } from "vitest";
 
 import { createLocalExecutor } from "#checker/check/executors/this-thread.ts";
 import { formatExplanation } from "#checker/cli/output/incident-screen.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import { compareRemedies, explainIncident } from "#checker/incident/incident.ts";
+import { listRemedies } from "#checker/incident/remedies/list-remedies.ts";
 import { renderReportFiles } from "#checker/incident/report/files.tsx";
 import { listCauses } from "#checker/incident/wording/explanation.ts";
 import { explainLogs, findSituation, readSituations } from "#test/checker/incident/helpers.ts";
@@ -28,6 +31,53 @@ async function summarize(logs: readonly RecordedLogFile[]): Promise<string> {
     throw error;
   }
 }
+
+test.for([
+  [
+    "deadthenpause-3.7",
+    /^etcd 3\.7\.4: no stable leader.*lost contact with it at 13:42:14/s,
+    /m2 had no/,
+  ],
+  ["twositeslate-3.7", /m3 and m4 heard nothing from it either/, /paused|disk/],
+  [
+    "stallthentwo-3.5",
+    /lasted longer: m1, m2 and m3 .* their disks for 10\.9 s\. Cause/,
+    /PreVote/,
+  ],
+  [
+    "flapfix-3.4",
+    /m1 and m3 have run with PreVote\. \[m1\.log:239 m3\.log:227\].* already enabled on m1 and m3/,
+    /on every member/,
+  ],
+] as const)("the screen about %s", async ([name, expected, unwanted]) => {
+  const { logs } = readCorpus().find((each) => each.name === name)!;
+  const screen = stripVTControlCharacters(formatExplanation(await explainLogs(logs))).replaceAll(
+    /\s+/g,
+    " ",
+  );
+  expect(screen).toMatch(expected);
+  expect(screen).not.toMatch(unwanted);
+});
+
+test("a citation leaves out the domain that all files share", async () => {
+  const screen = formatExplanation(await explainLogs(findSituation("long-names")));
+  expect(screen).toContain("[ip-192-0-2-15.*.log:6 ip-192-0-2-11.*.log:1]");
+});
+
+async function expectRemediesAfterSplit(situation: string): Promise<void> {
+  const history = await readLogs(findSituation(situation));
+  const { analysis, match } = await explainIncident(history, {}, new Limits());
+  assertTraceMatchesLogs(match!.trace, history);
+  expect(listRemedies(analysis, match!).map(({ id }) => id)).toContain("prevote");
+}
+
+slowTest("two members that are cut off together under writes get a trace, and remedies", () =>
+  expectRemediesAfterSplit("two-cut-off-under-writes"),
+);
+
+extendedTest("so do real servers whose leader has written over a hundred entries meanwhile", () =>
+  expectRemediesAfterSplit("two-cut-off-3.4.16"),
+);
 
 test("an outage that only the starts reveal is dated from the loss of the quorum", async () => {
   const { logs } = readCorpus().find(({ name }) => name === "powertogether-3.4")!;

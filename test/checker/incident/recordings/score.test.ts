@@ -54,6 +54,12 @@ test.for<[LawName, Partial<IncidentReport>]>([
   ["scope", changeOutage({ isClusterWide: false })],
   ["length", changeOutage({ length: { ms: 20_000, isExact: false, text: "at least 20 s" } })],
   ["blame", changeOutage({ evidence: say("m3 waited for its disk.", [slowSync])[0]! })],
+  ["loss", { unexplained: say("m3 started without data, although its cluster had run before.") }],
+  ["members", { assumed: ["The cluster has 4 voters (a guess)."] }],
+  [
+    "citations",
+    { circumstances: say("m2 stepped down, because it heard from no quorum.", [slowSync]) },
+  ],
   [
     "silence",
     {

@@ -43,6 +43,7 @@ function analyze(timeline: string, history: object = {}, ofSettings: object = {}
     outages,
     outage: outages.at(-1) ?? null,
     differences: [],
+    longerStalls: [],
     pending: "reset" in history ? [] : findPendingDisruptions(logs),
     settings: { version: null, processes: [], timers, ...ofSettings },
   } as unknown as Analysis;
@@ -317,7 +318,7 @@ test.for<[string, string, object, RegExp]>([
     "one without it",
     disrupt,
     { version: "3.3" },
-    /needs etcd 3\.4 with --pre-vote, or 3\.5 or later\. Begin only when the cluster has a leader again\..* Upgrade one .* wait until.* stale reads/,
+    /needs an upgrade: it is the default since etcd 3\.5\. Begin only when the cluster has a leader again\..* Upgrade one .* wait until.* stale reads/,
   ],
   ["it may have followed a newer leader", "10 a deposed 2→8 d; 20 a follows 8 b", {}, /^$/],
   ["repeated obstructions", `10 a exited; ${obstructions}`, {}, /^Enable PreVote/],
@@ -328,13 +329,13 @@ test.for<[string, string, object, RegExp]>([
     "only another has PreVote",
     disrupt,
     runWith({ a: { preVote: true }, c: { preVote: null } }),
-    /^Enable PreVote/,
+    /already enabled on a\. Make sure that every other member has --pre-vote.* Skip those that have it/,
   ],
   [
     "one of two disruptors has it",
     `${disrupt}; 5500 a elected 4; 6000 b connected a; 6005 a deposed 4→5 b; 6100 a elected 6; 6200 a deposed 6→7 b; 6300 a elected 8`,
     runWith({ c: { preVote: true } }),
-    /^Enable PreVote/,
+    /already enabled on c\. Make sure that every other member has --pre-vote/,
   ],
   [
     "obstructions after a slow disk",

@@ -17,9 +17,13 @@ const cut = { ...whole, file: "b.log", cutLines: 1 };
 
 test.for([
   ["a whole file", [whole], /^$/],
-  ["only warnings", [quiet], /^No line has the level "info"/],
+  ["only warnings", [quiet], /level "info"\. .* no line has that level/],
   ["warnings in a file of their own", [quiet, whole], /^$/],
-  ["a cut line in a later file", [whole, cut], /^b\.log: a pager has cut 1 line\.$/],
+  [
+    "a cut line in a later file",
+    [whole, cut],
+    /^b\.log has cut lines, so events may be missing\.$/,
+  ],
 ] as const)("gaps: %s", ([, sources, expected]) => {
   const gaps = listMissingLines({ sources, members: [], reset: null } as unknown as LogHistory);
   expect(gaps.map(({ text }) => text).join(" ")).toMatch(expected);
@@ -70,7 +74,7 @@ test.for(["quorumNotActive", "tickMissed", "changeNotApplied", "notPromotable"])
   "the warning %s does not show the level info",
   (kind) => {
     expect(showMissingLines({ sources: [quiet], members: [createMember("a", kind)] })).toMatch(
-      /^No line has the level/,
+      /no line has that level/,
     );
   },
 );
@@ -161,7 +165,19 @@ test.for([
 });
 
 test.for<[string, string, object, RegExp]>([
-  ["a vote later in a log", calm, { members: [createMember("a", "newRaft", "castVote")] }, /^$/],
+  ["a late vote", "1 b elected 2", { members: [createMember("a", "newRaft", "castVote")] }, /^$/],
+  [
+    "a vote, and no leader",
+    calm,
+    { members: [createMember("a", "newRaft", "castVote")] },
+    /\[castVote\]$/,
+  ],
+  [
+    "a campaign, and no more",
+    "1 b elected 2",
+    { members: [createMember("a", "startingElection")] },
+    /\[startingElection\]$/,
+  ],
   [
     "a lost leader later in a log",
     calm,

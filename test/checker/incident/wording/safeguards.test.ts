@@ -12,8 +12,10 @@ import {
 } from "#checker/incident/wording/advice.ts";
 
 const preVoteChanges: Change[] = [
-  { kind: "preVote", mayNeedUpgrade: false },
-  { kind: "preVote", mayNeedUpgrade: true },
+  { kind: "preVote", mayNeedUpgrade: false, enabled: [] },
+  { kind: "preVote", mayNeedUpgrade: true, enabled: [] },
+  { kind: "preVote", mayNeedUpgrade: false, enabled: ["a"] },
+  { kind: "preVote", mayNeedUpgrade: true, enabled: ["a"] },
   { kind: "upgrade" },
 ];
 const longerTimers: Change = { kind: "longerTimers", member: "c" };
@@ -60,9 +62,13 @@ const healthy = "until every member is healthy, has the leader's log, and has he
 type Safeguard = [title: string, applies: Condition, text: RegExp | string];
 
 const inFix: Safeguard[] = [
-  ["every member needs the flag", advises("preVote"), "--pre-vote on every member"],
+  [
+    "every member needs the flag",
+    advises("preVote"),
+    /--pre-vote on every member|every other member has --pre-vote/,
+  ],
   ["the flag needs 3.4", mayNeedUpgrade, "needs etcd 3.4 or later"],
-  ["3.4 needs the flag", advises("upgrade"), "3.4 with --pre-vote"],
+  ["older releases need an upgrade", advises("upgrade"), /needs an upgrade.* since etcd 3\.5/],
   ["both timers change", advises("longerTimers", "equalTimers"), /interval and --election-timeout/],
   ["the fast member slows down", advises("longerTimers"), /Give c the same .* as the others/],
   ["PreVote precedes the timers", advises("equalTimers"), /member has PreVote, and no sooner/],
@@ -93,7 +99,21 @@ const inSteps: Safeguard[] = [
   [
     "the last release serves no stale reads",
     advises("upgrade"),
-    /3\.4\.42 with --pre-vote, on 3\.5\.28 or 3\.6\.9, or on a later patch\. .* stale reads/,
+    /End on the latest patch .* before 3\.4\.42, 3\.5\.28 and 3\.6\.9 can serve stale reads/,
+  ],
+  ["3.4 needs the flag", advises("upgrade"), "3.4 has it only with --pre-vote"],
+  ["the last release is supported", advises("upgrade"), "a release that etcd still supports"],
+  ["each upgrade begins at the latest patch", advises("upgrade"), "from its latest patch"],
+  [
+    "etcd's guide decides whether an upgrade can roll",
+    advises("upgrade"),
+    /rules out some rolling upgrades.* auth .*etcd\.io.* In a rolling upgrade, restart/,
+  ],
+  ["an upgrade for the flag follows the guide too", mayNeedUpgrade, "etcd.io/docs/latest/upgrades"],
+  [
+    "a flag can be ignored or fatal, before any restart",
+    advises("preVote", "longerTimers", "equalTimers", "defaultTimers"),
+    /--config-file\. etcd ignores flags .* does not start if a flag repeats a variable\..* restart/i,
   ],
   ["the flag needs 3.4", mayNeedUpgrade, /3\.4 or later.* with --pre-vote/],
   ["PreVote precedes the timers", advises("equalTimers"), /every member has PreVote.* new timers/],

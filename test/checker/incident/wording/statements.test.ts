@@ -40,7 +40,11 @@ test.for<[string, string, string]>([
     `3000 b disconnected a; 3000 c disconnected a; 3001 c disconnected a closed; ${timeOut}`,
     "a closed or refused connections from c. b lost contact with a.",
   ],
-  ["an exit says most", "10 c exited; 20 b disconnected c; 30 a lostQuorum 2", "c had exited."],
+  [
+    "an exit says most",
+    "10 c exited; 20 b disconnected c; 30 a lostQuorum 2",
+    "c had exited, after a request to stop.",
+  ],
   [
     "the longest stall",
     `${timeOut}; 5100 a stalled 600; 5200 a stalled 900`,
