@@ -4,17 +4,18 @@ import { readInputFile } from "#traces/util/files.ts";
 import { describeSystemError } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 
-export const isJsonFile = (name: string): boolean => name.endsWith(".json");
+export const isJsonFile = (name: string): boolean => /\.json$/i.test(name);
 
 /**
- * Reads a UTF-8 file.
+ * Reads a text file.
  *
- * @throws UsageError if it cannot be read.
+ * @throws UsageError if it cannot be read, or is too large.
  */
 export function readTextFile(path: string): string {
   try {
     return readInputFile(path);
   } catch (error) {
+    if (error instanceof UsageError) throw error;
     const cause = describeSystemError(error);
     throw new UsageError(`${path}: cannot be read (${cause}). Check the path and its permissions.`);
   }

@@ -1,57 +1,77 @@
 /** Parses untrusted JSON. */
 
-import { lowerFirst } from "es-toolkit";
+import { attempt, lowerCase } from "es-toolkit";
+import { printParseErrorCode, visit, type JSONVisitor } from "jsonc-parser";
 
+import { inputLimits } from "#traces/util/input-limits.ts";
 import { err, type Result } from "#traces/util/result.ts";
 import { formatValueForError } from "./schema-errors.ts";
 import { stripLeadingDot, formatJsonPathSegment } from "#traces/util/json-diff.ts";
+
+const maxDepth = inputLimits.depth;
 
 /**
  * Parses JSON text, ignoring a leading byte order mark. Returns a one-line error if the text is
  * invalid or if {@link findJsonDepthOrProtoKeyError} rejects it.
  */
 export function parseJson(text: string): Result<unknown> {
-  const json = text.startsWith("\ufeff") ? text.slice(1) : text;
+  const json = stripByteOrderMark(text);
   if (json.trim() === "") return err("invalid JSON: the input is empty.");
   try {
     const value: unknown = JSON.parse(json);
     const problem = findJsonDepthOrProtoKeyError(value);
     return problem === null ? { ok: true, value } : err(problem);
-  } catch (error) {
-    return err(describeSyntaxError(error));
+  } catch {
+    // `JSON.parse` is faster, but what it says about an error depends on the release of Node.js.
+    return err(findError(json, { allowsRepeatedKeys: true }) ?? "invalid JSON.");
   }
 }
+
+const stripByteOrderMark = (text: string): string => text.replace(/^\ufeff/, "");
 
 /** Describes a key that an object has twice in valid JSON, or returns null. `JSON.parse` keeps only the last. */
-export function findRepeatedKeyError(json: string): string | null {
-  const keysOfOpenObjects: Set<unknown>[] = [];
-  const tokens = json.matchAll(/("[^"\\]*(?:\\.[^"\\]*)*")(\s*:)?|[{}]/g);
-  for (const { 0: token, 1: quoted, 2: colon, index } of tokens) {
-    if (token === "{") keysOfOpenObjects.push(new Set());
-    if (token === "}") keysOfOpenObjects.pop();
-    if (colon === undefined) continue;
+export const findRepeatedKeyError = (json: string): string | null =>
+  findError(stripByteOrderMark(json), { allowsRepeatedKeys: false });
 
-    const [key, keys] = [JSON.parse(quoted!) as string, keysOfOpenObjects.at(-1)!];
-    if (keys.has(key))
-      return `the field ${formatValueForError(key)} is repeated at position ${index}; expected it only once.`;
-    keys.add(key);
+/** Ends a visit, which would otherwise go on after an error. */
+class FirstError extends Error {}
+
+/** Describes the first error in a text with its line and column, or returns null. */
+function findError(
+  json: string,
+  { allowsRepeatedKeys }: { allowsRepeatedKeys: boolean },
+): string | null {
+  function fail(problem: string, line: number, column: number): never {
+    throw new FirstError(`invalid JSON at line ${line + 1}, column ${column + 1}: ${problem}.`);
   }
-  return null;
-}
+  const keysOfOpenValues: Set<string>[] = [];
+  function open(_offset: number, _length: number, line: number, column: number): void {
+    if (keysOfOpenValues.length > maxDepth)
+      fail(`nested more than ${maxDepth} levels deep`, line, column);
+    keysOfOpenValues.push(new Set());
+  }
+  const close = (): void => void keysOfOpenValues.pop();
 
-/** Rewords an error of `JSON.parse` so that the position, if V8 reports one, comes first. */
-function describeSyntaxError(error: unknown): string {
-  const message = String(error).replace("SyntaxError: ", "").replaceAll(/\s+/g, " ");
-  const [, problem = message, position = ""] =
-    /^(.*?)(?: in JSON)?( at position \d+)(?: \(line \d+ column \d+\))?$/.exec(message) ?? [];
-  return `invalid JSON${position}: ${lowerFirst(problem)}.`;
+  const visitor: JSONVisitor = {
+    onObjectBegin: open,
+    onArrayBegin: open,
+    onObjectEnd: close,
+    onArrayEnd: close,
+    onObjectProperty(key, _offset, _length, line, column) {
+      const keys = keysOfOpenValues.at(-1)!;
+      if (keys.has(key) && !allowsRepeatedKeys)
+        fail(`the field ${formatValueForError(key)} is repeated`, line, column);
+      keys.add(key);
+    },
+    onError(code, _offset, _length, line, column) {
+      const name = printParseErrorCode(code);
+      fail(name === "InvalidCommentToken" ? "JSON has no comments" : lowerCase(name), line, column);
+    },
+  };
+  const [error] = attempt<void, Error>(() => void visit(json, visitor, { disallowComments: true }));
+  if (error === null || error instanceof FirstError) return error?.message ?? null;
+  throw error;
 }
-
-/**
- * The maximum nesting depth, which protects recursive code from stack overflow. Valid documents are
- * nested far less deeply.
- */
-const maxDepth = 200;
 
 /**
  * Checks for excessive nesting and for keys named `__proto__`, which could set a prototype when an

@@ -1,17 +1,52 @@
-/** Remembers the files that a command has read, so that it overwrites none of them, and hides their paths. */
+/** Reads whole files. It remembers them, so that a command overwrites none of them, and hides their paths. */
 
-import { readFileSync, statSync } from "node:fs";
+import { closeSync, fstatSync, openSync, readSync, statSync } from "node:fs";
 import { win32 } from "node:path";
 
 import { attempt, cloneDeepWith, escapeRegExp, uniq } from "es-toolkit";
 
+import { createDecoder } from "./decode.ts";
+import { heapAdvice, readHeapCapacity } from "./heap.ts";
+import { bytesPerMib, formatMib, inputLimits } from "./input-limits.ts";
 import { UsageError } from "./usage-error.ts";
 
 export const inputPaths = new Set<string>();
 
-export function readInputFile(path: string): string {
+/** A file's text and the values that are parsed from it take about this many times its size. */
+const heapBytesPerByte = 5;
+
+/**
+ * Reads a whole file as text. A byte order mark is kept, because the hash by which a stored trace knows its
+ * module covers it.
+ *
+ * @throws UsageError if the file has more than `maxBytes`, or is too large for the heap.
+ */
+export function readInputFile(path: string, maxBytes: number = inputLimits.documentBytes): string {
   inputPaths.add(path);
-  return readFileSync(path, "utf8");
+  const bytes = readBytes(path, maxBytes);
+  if (bytes === null)
+    throw new UsageError(`${path}: this file exceeds the fixed limit of ${formatMib(maxBytes)}.`);
+  if (bytes.length * heapBytesPerByte > readHeapCapacity())
+    throw new UsageError(`${path}: this file does not fit in ${heapAdvice}.`);
+  return createDecoder(bytes, true).decode(bytes);
+}
+
+/** Returns null if there are more than `maxBytes`. A pipe has no size, so it is read until that shows. */
+function readBytes(path: string, maxBytes: number): Buffer | null {
+  const file = openSync(path, "r");
+  try {
+    if (fstatSync(file).size > maxBytes) return null;
+    const buffer = Buffer.allocUnsafe(bytesPerMib);
+    const chunks: Buffer[] = [];
+    for (let total = 0; total <= maxBytes; total += chunks.at(-1)!.length) {
+      const length = readSync(file, buffer);
+      if (length === 0) return Buffer.concat(chunks);
+      chunks.push(Buffer.from(buffer.subarray(0, length)));
+    }
+    return null;
+  } finally {
+    closeSync(file);
+  }
 }
 
 /** Returns null if a path leads nowhere, for whatever reason. */

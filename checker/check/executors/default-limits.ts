@@ -1,10 +1,10 @@
 /** Derives the limits of a check from its options and from the memory of this machine. */
 
 import { getHeapStatistics } from "node:v8";
-import { resourceLimits } from "node:worker_threads";
 
 import type { SearchLimitOptions } from "#checker/options/schema.ts";
 import { Limits, type MemoryLimit } from "#checker/core/explore/limits.ts";
+import { readHeapCapacity } from "#traces/util/heap.ts";
 import { bytesPerMb, collectGarbage, measureMemoryMb, readMemoryLimitMb } from "./memory-limit.ts";
 
 /** The time limit of a search that has no size of its own, unless the user sets one. */
@@ -43,23 +43,17 @@ export function startLimits(asked: SearchLimitOptions): Limits {
   return limits.within(1000 * (asked.maxSeconds ?? defaultMaxSeconds));
 }
 
-/** The part of the heap limit that is reserved for the young generation. */
-const youngBytes = (resourceLimits.maxYoungGenerationSizeMb ?? 48) * bytesPerMb;
-
 /**
  * The fraction of the heap limit at which a search stops. V8 collects garbage before it has used
  * half of the remaining headroom, so a heap this full consists mostly of live data.
  */
 const heapShare = 0.85;
 
-function isHeapFull(): boolean {
-  const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics();
-  return used > heapShare * (limit - youngBytes);
-}
+const isHeapFull = (): boolean =>
+  getHeapStatistics().used_heap_size > heapShare * readHeapCapacity();
 
 /** Returns the limit of which more than `share` would be in use after `bytes` are allocated, or null. */
 export function findMemoryLimitInReach(bytes: number, share: number): MemoryLimit | null {
-  const { used_heap_size: used, heap_size_limit: limit } = getHeapStatistics();
-  if (used + bytes > share * (limit - youngBytes)) return "heap";
+  if (getHeapStatistics().used_heap_size + bytes > share * readHeapCapacity()) return "heap";
   return measureMemoryMb() + bytes / bytesPerMb > share * readMemoryLimitMb() ? "machine" : null;
 }

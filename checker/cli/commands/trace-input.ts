@@ -81,7 +81,9 @@ export function readTraceFile(path: string, variant: TraceOptions["variant"] = [
     );
 
   const text = readTextFile(path);
-  if (/^[^\s{]/.test(text) && /\bbecame (follower|candidate|leader) at term\b/.test(text))
+  // A trace quotes Raft's lines too, and may have a comment above it.
+  const hasRaftLines = /\bbecame (follower|candidate|leader) at term\b/.test(text);
+  if (hasRaftLines && !/"format":\s*"quorate-/.test(text))
     throw new UsageError(`${path}: expected a trace, got a log of etcd. Use "quorate incident".`);
 
   const trace = unwrapOrThrowUsageError(parseTraceDocument(text), path);

@@ -12,6 +12,7 @@ import { pathToFileURL } from "node:url";
 import type * as Esbuild from "esbuild";
 
 import { readInputFile, tryStat } from "#traces/util/files.ts";
+import { inputLimits } from "#traces/util/input-limits.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 
 /** Tests whether a name has the extension of a JavaScript or TypeScript file. */
@@ -27,7 +28,7 @@ export interface CompiledScript {
 /**
  * Bundles a TypeScript or JavaScript file, without running it.
  *
- * @throws UsageError if the file is missing or does not compile.
+ * @throws UsageError if the file is missing, is too large, or does not compile.
  */
 export function compileModule(file: string): CompiledScript {
   const path = resolve(file);
@@ -36,9 +37,11 @@ export function compileModule(file: string): CompiledScript {
 
   const urlLiteral = JSON.stringify(pathToFileURL(path).href);
   try {
+    // A file beyond the limit is refused before the compiler spends time on it.
+    if (tryStat(path)!.size > inputLimits.sourceBytes) readSource(path);
     const { outputFiles, metafile } = bundle(path, urlLiteral);
     const inputs = Object.keys(metafile.inputs);
-    const sources = inputs.map((input) => readInputFile(resolve(dirname(path), input)));
+    const sources = inputs.map((input) => readSource(resolve(dirname(path), input)));
     if (sources.some((text) => text.includes("import.meta"))) sources.push(urlLiteral);
     return { script: outputFiles[0]!.text, hash: hashSourceTexts(sources) };
   } catch (error) {
@@ -47,6 +50,8 @@ export function compileModule(file: string): CompiledScript {
     throw new UsageError(`${file}: the module does not compile: ${formatBuildError(first)}`);
   }
 }
+
+const readSource = (path: string): string => readInputFile(path, inputLimits.sourceBytes);
 
 /** @param urlLiteral - The code that replaces `import.meta.url`, which CommonJS lacks. */
 function bundle(path: string, urlLiteral: string) {

@@ -76,13 +76,17 @@ test("reports truncated or empty input as invalid JSON", () => {
   const text = serializeQuorateDocument(toyLassoTrace);
   for (const length of [1, 20, 500, text.length - 3]) {
     expect(errorOf(parseTraceDocument(text.slice(0, length)))).toMatch(
-      /^invalid JSON( at position \d+)?: [a-z]/,
+      /^invalid JSON at line \d+, column \d+: [a-z]/,
     );
   }
   expect(errorOf(parseTraceDocument(" \n"))).toBe("invalid JSON: the input is empty.");
   expect(errorOf(parseTraceDocument("{ x"))).toBe(
-    "invalid JSON at position 2: expected property name or '}'.",
+    "invalid JSON at line 1, column 3: invalid symbol.",
   );
+  expect(errorOf(parseTraceDocument("{\n  // note\n}"))).toBe(
+    "invalid JSON at line 2, column 3: JSON has no comments.",
+  );
+  expect(errorOf(parseTraceDocument("[".repeat(100_000)))).toMatch(/nested more than 200 levels/);
 });
 
 test("ignores a leading byte order mark", () => {

@@ -318,7 +318,9 @@ test.for([
 test("a JSON file may not repeat a field", () => {
   const text = '{ "description": "\\"budgets\\": {", "budgets": { "crashes": 1 }, "budgets": {} }';
   const scenario = writeFile(text, "repeated.json");
-  expect(() => planFor("etcd-3.6", { scenario })).toThrow(/"budgets" is repeated at position 64/);
+  expect(() => planFor("etcd-3.6", { scenario })).toThrow(
+    /column 65: the field "budgets" is repeated/,
+  );
 });
 
 test("an object that contains itself is an error", async () => {

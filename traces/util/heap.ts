@@ -1,0 +1,25 @@
+/** Measures Node's heap. Node aborts once that is full, so a large input has to be refused before. */
+
+import { getHeapStatistics } from "node:v8";
+import { resourceLimits } from "node:worker_threads";
+
+import { bytesPerMib } from "./input-limits.ts";
+
+/**
+ * Returns how many bytes of lasting data fit in this thread's heap. V8's own limit also counts the young
+ * generation, which Node does not report: it is 48 MiB on Node.js 20, and up to 192 MiB on later releases.
+ * That difference matters only in a small heap, whose size the user has then stated.
+ */
+export function readHeapCapacity(): number {
+  const youngBytes = (resourceLimits.maxYoungGenerationSizeMb ?? 48) * bytesPerMib;
+  return Math.min(getHeapStatistics().heap_size_limit - youngBytes, readStatedHeapBytes());
+}
+
+/** As in Node, the last value counts, and the command line comes after NODE_OPTIONS. */
+function readStatedHeapBytes(): number {
+  const flags = [process.env["NODE_OPTIONS"], ...process.execArgv].join(" ");
+  const mib = [...flags.matchAll(/--max[-_]old[-_]space[-_]size=([1-9]\d*)/g)].at(-1)?.[1];
+  return Number(mib ?? Infinity) * bytesPerMib;
+}
+
+export const heapAdvice = "Node's heap, which NODE_OPTIONS=--max-old-space-size=MB can raise";
