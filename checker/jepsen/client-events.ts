@@ -1,5 +1,6 @@
 /** Parses the three notations of a Jepsen history into events: EDN, JSON and the text log. */
 
+import { stripColors } from "#traces/logs/files/rows.ts";
 import { ClientHistoryError, ValueReader, parseEdnValue, type EdnValue } from "./edn.ts";
 import type { MemoryGuard } from "./memory-guard.ts";
 
@@ -19,7 +20,30 @@ const textEvent = /^\s*(\d+|:[\w-]+)\s+:(\S+)\s+:?(\S+)\s*(.*)$/s;
  *
  * @returns The parser of its notation, or null if the text is not a client history.
  */
-export function selectEventParser(head: string): EventParser | null {
+export function selectEventParser(text: string): EventParser | null {
+  const parse = selectNotation(stripColors(skipTitle(text.slice(0, headLength))));
+  if (parse === null) return null;
+  return (whole, memory) => {
+    const untitled = skipTitle(whole);
+    if (untitled.length < whole.length) memory.reserve(untitled.length);
+    return parse(untitled, memory);
+  };
+}
+
+/** How much of a file is searched for an event. jepsen.log begins with the setup of the test. */
+export const headLength = 1 << 20;
+
+/** Matches up to ten lines that cannot be part of an event, since they have no bracket, quote or keyword. */
+const title = /^(?:(?![^\n]*(?<!\S):\w)[^\n[\]{}"]*\n){0,10}/;
+
+/** Empties the lines that someone has typed above a history, so that the others keep their numbers. */
+function skipTitle(text: string): string {
+  const [typed] = title.exec(text)!;
+  // A list in round brackets can open on a line of its own.
+  return typed.replaceAll(/^(?!\s*\(\s*$).+/gm, "") + text.slice(typed.length);
+}
+
+function selectNotation(head: string): EventParser | null {
   const first = /^[ \t]*([^\s;])/m.exec(head)?.[1];
   // Jepsen's results.edn is one map with a verdict, and quotes some events.
   if (first === "{" && /[{\s]:valid\?\s/.test(head) && !/\}\s*\n[{#]/.test(head)) return null;
@@ -74,9 +98,10 @@ function* parseMaps(
  * value and error. The other lines of jepsen.log are skipped, as are the further lines of an error.
  */
 function* parseTextLog(log: string, memory: MemoryGuard): Iterable<RawClientEvent> {
-  const hasLogger = eventLogger.test(log);
+  const hasLogger = eventLogger.test(stripColors(log.slice(0, headLength)));
   let isInError = false;
-  for (const [line, text] of numberLines(log)) {
+  for (const [line, colored] of numberLines(log)) {
+    const text = stripColors(colored);
     const columns = hasLogger ? text.split(eventLogger, 2)[1] : text;
     if (columns === undefined || columns.trim() === "") continue;
     if (isInError && !/^\s*(?:\d+|:[\w-]+)\s+:/.test(columns)) continue;

@@ -1,16 +1,14 @@
 /** Tells client histories from other files by their content, and reads them. */
 
-import { isAscii } from "node:buffer";
 import { statSync } from "node:fs";
-import { basename, dirname } from "node:path";
+import { basename, dirname, resolve } from "node:path";
 import { Readable } from "node:stream";
 
 import { attemptAsync } from "es-toolkit";
 
-import { selectEventParser } from "./client-events.ts";
+import { headLength, selectEventParser } from "./client-events.ts";
 import { parseClientHistory, type HistoryReadingOptions } from "./client-history.ts";
 import { HistoryTooLargeError, MemoryGuard } from "./memory-guard.ts";
-import { decompress, type FileChunks } from "#traces/logs/files/lines.ts";
 import {
   describeUnreadablePath,
   nameOfSource,
@@ -18,15 +16,19 @@ import {
   type LogSource,
   type StreamedLogFile,
 } from "#traces/logs/files/sources.ts";
+import { readText, type FileChunks } from "#traces/logs/files/text.ts";
 import { describeSystemError } from "#traces/util/format.ts";
+import { formatMib, inputLimits } from "#traces/util/input-limits.ts";
 import { unwrapOrThrowUsageError, UsageError } from "#traces/util/usage-error.ts";
 
 export interface ClassifiedFile extends StreamedLogFile {
   readonly isHistory: boolean;
   /** False if the file was found in a directory. */
   readonly isNamed: boolean;
-  /** True if Jepsen saved this history under a more exact notation in the same directory. */
+  /** True if this is a history that repeats the main one of a Jepsen run, or a part of it. */
   readonly isCopy?: boolean;
+  /** True for a file that Jepsen or Maelstrom wrote beside a history, and that is no log of etcd. */
+  readonly isByproduct?: boolean;
   /** True for a file that `replay` can read. */
   readonly isTrace?: boolean;
   /** What the file seems to be, if etcd's tests wrote it in a format that is not supported. */
@@ -38,10 +40,6 @@ const otherFormats = [
   [/"tag":\s*"trace",\s*"event"/, "a trace for TLA+ validation"],
 ] as const;
 
-/** How much of a file is searched for an event. jepsen.log begins with the setup of the test. */
-const headBytes = 1 << 20;
-const maxHistoryBytes = 256 << 20;
-
 /** Lists the files of each source, without consuming them. The path "-" is standard input. */
 export async function classifyFiles(
   sources: readonly LogSource[],
@@ -50,7 +48,8 @@ export async function classifyFiles(
   const files: ClassifiedFile[] = [];
   for (const source of sources) {
     try {
-      for (const file of openSource(source, timeout)) files.push(await classifyFile(file, source));
+      for (const file of await openSource(source, timeout))
+        files.push(await classifyFile(file, source));
     } catch (error) {
       const { path = nameOfSource(source), code } = error as NodeJS.ErrnoException;
       if (code === "ABORT_ERR")
@@ -58,7 +57,7 @@ export async function classifyFiles(
       throw new UsageError(describeUnreadablePath(path, error));
     }
   }
-  return files.map((file) => ({ ...file, isCopy: isCopy(file, files) }));
+  return markRunFiles(files);
 }
 
 async function classifyFile(
@@ -82,19 +81,41 @@ async function classifyFile(
 /** The files in which Jepsen saves the one history of a run, the most exact first. */
 const historyNames = ["history.edn", "history.json", "history.txt", "jepsen.log"];
 
-function isCopy(file: ClassifiedFile, all: readonly ClassifiedFile[]): boolean {
+/** Jepsen repeats the events of each key in the first of these folders. Maelstrom's nodes log to the others. */
+const byproductFolders = ["independent", "node-logs", "net-journal"];
+
+/** Marks the files that add nothing to the history of a run, unless the user has named them. */
+function markRunFiles(files: readonly ClassifiedFile[]): ClassifiedFile[] {
   const rank = ({ name, isHistory }: ClassifiedFile) =>
     isHistory ? historyNames.indexOf(basename(name, ".gz")) : -1;
-  if (file.isNamed || rank(file) <= 0) return false;
-  const siblings = all.filter(({ name }) => dirname(name) === dirname(file.name));
-  return siblings.some((other) => rank(other) >= 0 && rank(other) < rank(file));
+  const bestRankByRun = new Map<string, number>();
+  for (const file of files.filter((each) => rank(each) >= 0)) {
+    const run = dirname(resolve(file.name));
+    bestRankByRun.set(run, Math.min(rank(file), bestRankByRun.get(run) ?? Infinity));
+  }
+
+  function isInByproductFolder(path: string): boolean {
+    const parent = dirname(path);
+    if (byproductFolders.includes(basename(path)) && bestRankByRun.has(parent)) return true;
+    return parent !== path && isInByproductFolder(parent);
+  }
+
+  return files.map((file) => {
+    if (file.isNamed) return file;
+    const path = resolve(file.name);
+    const bestRank = bestRankByRun.get(dirname(path));
+    const isResults = bestRank !== undefined && basename(path) === "results.edn";
+    const isByproduct = isResults || isInByproductFolder(path);
+    const isLessExact = bestRank !== undefined && rank(file) > bestRank;
+    return { ...file, isByproduct, isCopy: file.isHistory && (isByproduct || isLessExact) };
+  });
 }
 
 /** Returns the beginning and the whole of a stream that can be read only once, such as a pipe. */
 async function bufferHead(stream: FileChunks): Promise<[head: FileChunks, whole: FileChunks]> {
   const rest = Readable.from(stream).iterator() as AsyncIterableIterator<Uint8Array | string>;
   const head: (Uint8Array | string)[] = [];
-  for (let bytes = 0; bytes < headBytes; bytes += head.at(-1)!.length) {
+  for (let bytes = 0; bytes < headLength; bytes += head.at(-1)!.length) {
     const next = await rest.next();
     if (next.done === true) break;
     head.push(next.value);
@@ -108,21 +129,22 @@ async function bufferHead(stream: FileChunks): Promise<[head: FileChunks, whole:
 
 /** Decodes the first bytes of a file. Errors in its content are left for whoever reads all of it. */
 async function decodeHead(chunks: FileChunks): Promise<string> {
-  const { parts, error } = await readBytes(chunks, headBytes);
+  const { parts, error } = await readParts(chunks, headLength);
   if (error?.syscall === "open") throw error;
-  return new TextDecoder().decode(Buffer.concat(parts).subarray(0, headBytes));
+  return parts.join("").slice(0, headLength);
 }
 
-/** Reads a file's decompressed content until it ends, fails or exceeds `maxBytes`. */
-async function readBytes(chunks: FileChunks, maxBytes: number, memory?: MemoryGuard) {
-  const parts: Uint8Array[] = [];
+/** Reads a file's text until it ends, fails or exceeds `maxLength`. */
+async function readParts(chunks: FileChunks, maxLength: number, memory?: MemoryGuard) {
+  const parts: string[] = [];
   let length = 0;
   const [error] = await attemptAsync<void, NodeJS.ErrnoException>(async () => {
-    for await (const part of decompress(chunks)) {
-      memory?.reserve(part.length);
+    for await (const part of readText(chunks)) {
       parts.push(part);
       length += part.length;
-      if (length > maxBytes) break;
+      // Joining the parts will take as much again.
+      memory?.reserve(length);
+      if (length > maxLength) break;
     }
   });
   if (error instanceof HistoryTooLargeError) throw error;
@@ -146,7 +168,7 @@ export async function readClientHistory(file: ClassifiedFile, options: HistoryRe
   const { name, isHistory } = file;
   if (!isHistory) throw new UsageError(`${name}: expected a Jepsen history in EDN, JSON or text.`);
   const memory = new MemoryGuard(name);
-  const text = await readText(file, memory);
+  const text = await readWholeText(file, memory);
   const history = unwrapOrThrowUsageError(parseClientHistory(name, text, options));
 
   // The check indexes all keys before it first looks at its limits.
@@ -155,18 +177,21 @@ export async function readClientHistory(file: ClassifiedFile, options: HistoryRe
   return history;
 }
 
-async function readText({ name, chunks }: ClassifiedFile, memory: MemoryGuard): Promise<string> {
-  const { parts, length, error } = await readBytes(chunks, maxHistoryBytes, memory);
+async function readWholeText(
+  { name, chunks }: ClassifiedFile,
+  memory: MemoryGuard,
+): Promise<string> {
+  const maxLength = inputLimits.historyCharacters;
+  const { parts, length, error } = await readParts(chunks, maxLength, memory);
   if (error) throw new UsageError(`${name}: cannot be read (${describeSystemError(error)}).`);
-  if (length > maxHistoryBytes)
+  if (length > maxLength)
     throw new HistoryTooLargeError(
       name,
-      `this history exceeds the fixed limit of ${maxHistoryBytes >> 20} MiB, which no option raises`,
+      `this history exceeds the fixed limit of ${formatMib(maxLength)}, which no option raises`,
     );
 
-  memory.reserve(length);
-  const bytes = Buffer.concat(parts.splice(0));
   // One character outside Latin-1 makes every character of a string take two bytes.
-  memory.reserve(isAscii(bytes) ? length : 2 * length);
-  return new TextDecoder().decode(bytes);
+  const isWide = parts.some((part) => /[\u0100-\uffff]/.test(part));
+  memory.reserve(isWide ? 2 * length : length);
+  return parts.splice(0).join("");
 }

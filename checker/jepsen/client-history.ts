@@ -17,6 +17,7 @@ import { inferLayout, type Layout } from "./layout.ts";
 import { MemoryGuard } from "./memory-guard.ts";
 import { pairEvents, type NemesisEvent } from "./pairing.ts";
 import { validateEvent, type ClientEvent } from "./validate-event.ts";
+import { noteUnnumberedClients, rejectOtherFunctions, rejectOtherReads } from "./workloads.ts";
 
 /** How to read a history. What is omitted is inferred, and the history's notes say so. */
 export interface HistoryReadingOptions extends Partial<Layout> {
@@ -59,9 +60,12 @@ export function parseClientHistory(
     });
     memory.reserve(events.length * bytesToSortEvent);
     const notes = sortEvents(events);
+    rejectOtherFunctions(events);
+    noteUnnumberedClients(events, notes);
     const { dataType, independent } = inferLayout(events, options, notes);
     const initialValue = readInitialValue(options, dataType, memory);
     const paired = pairEvents(events, { dataType, independent }, notes, memory);
+    if (options.dataType === undefined) rejectOtherReads(paired.operations, initialValue);
     return { ok: true, value: { file, dataType, initialValue, ...paired, notes: [...notes] } };
   } catch (error) {
     if (!(error instanceof ClientHistoryError)) throw error;

@@ -3,6 +3,7 @@
  * repeated field and lose the line numbers, any of which can hide or invent a violation.
  */
 
+import { inputLimits } from "#traces/util/input-limits.ts";
 import type { MemoryGuard } from "./memory-guard.ts";
 
 /**
@@ -38,7 +39,7 @@ const syntaxes = {
   JSON: { space: /[\s,:]*/y, token: /[\w.+-]+|./sy },
 };
 const closers: Record<string, string> = { "[": "]", "(": ")", "{": "}", "#{": "}" };
-const maxDepth = 200;
+const maxDepth = inputLimits.depth;
 
 /** About what a value takes in memory, with its place in a collection. */
 const bytesPerValue = 64;

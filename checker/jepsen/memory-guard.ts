@@ -10,6 +10,7 @@ import {
   collectGarbage,
   readMemoryLimitMb,
 } from "#checker/check/executors/memory-limit.ts";
+import { heapAdvice } from "#traces/util/heap.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 
 /** Refuses a history that may well be valid. */
@@ -47,7 +48,7 @@ export class MemoryGuard {
     throw new HistoryTooLargeError(
       this.file,
       limit === "heap"
-        ? "this history does not fit in Node's heap, which NODE_OPTIONS=--max-old-space-size=MB can raise"
+        ? `this history does not fit in ${heapAdvice}`
         : `this history does not fit in ${readMemoryLimitMb()}MB of memory, which --max-memory can raise`,
     );
   }

@@ -13,7 +13,7 @@ import { readArguments } from "./arguments.ts";
 import { ClientHistoryError, formatEdnValue } from "./edn.ts";
 import { isRead, type Layout } from "./layout.ts";
 import type { MemoryGuard } from "./memory-guard.ts";
-import { isNemesis, unquote, type ClientEvent } from "./validate-event.ts";
+import { isClient, unquote, type ClientEvent } from "./validate-event.ts";
 
 export interface NemesisEvent {
   /** The position among all events, as in `ClientOperation.invokedAt`. */
@@ -38,7 +38,7 @@ export function pairEvents(
   const nemesis: NemesisEvent[] = [];
   for (const [at, event] of events.entries()) {
     memory.reserve(bytesPerOperation);
-    if (isNemesis(event)) nemesis.push(toNemesisEvent(event, at));
+    if (!isClient(event)) nemesis.push(toNemesisEvent(event, at));
     else if (event.type === "invoke") list.invoke(event, at);
     else list.complete(event, at);
   }

@@ -51,5 +51,5 @@ export const unquote = (text: string): string => (text.startsWith('"') ? text.sl
 const readNumber = (value: EdnValue | undefined): number =>
   typeof value === "string" ? Number(value) : NaN;
 
-/** The nemesis is the process that injects faults. */
-export const isNemesis = ({ process }: ClientEvent): boolean => process.includes("nemesis");
+/** As in Jepsen, only a process with a number is a client. Any other, such as :nemesis, injects faults. */
+export const isClient = ({ process }: ClientEvent): boolean => /^-?\d+$/.test(process);

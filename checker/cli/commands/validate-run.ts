@@ -98,7 +98,7 @@ async function sortFiles(
   options: ValidateLogsCommandOptions,
 ): Promise<SortedFiles> {
   const members = options.member.map((text) => unwrapOrThrowUsageError(parseMemberAlias(text)));
-  const possibleLogs = files.filter(({ isHistory }) => !isHistory);
+  const possibleLogs = files.filter(({ isHistory, isByproduct }) => !isHistory && !isByproduct);
   const reading = { members, maxSeconds: options.maxSeconds, isUnread: isUnreadByInvariants };
   const logs = await readLogs(possibleLogs, reading).catch((error: unknown) => {
     if (error instanceof NoLogError) return error;
@@ -109,7 +109,7 @@ async function sortFiles(
     logs,
     nonLogs: files.filter(({ name }) => !sources.some(({ file }) => file === name)),
     hasLogs: sources.length > 0,
-    hasHistories: possibleLogs.length < files.length,
+    hasHistories: files.some(({ isHistory }) => isHistory),
   };
 }
 

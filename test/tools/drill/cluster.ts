@@ -224,7 +224,7 @@ export class EtcdCluster {
   private recordLine(member: MemberName, text: string): void {
     appendFileSync(this.logFileOf(member), `${text}\n`);
     for (const message of extractLogMessages(text)) {
-      const wrappers = message.kind === "unknownRaft" ? [] : message.wrappers;
+      const wrappers = "wrappers" in message ? message.wrappers : [];
       const parsed = message.kind === "raft" ? message.parsed : null;
       const printedMs = parseLogLineMetadata(wrappers).timestamp?.ms;
       // With capnslog, etcd 3.4 prints Raft's lines with whole seconds, which is too coarse.

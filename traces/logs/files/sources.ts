@@ -1,11 +1,13 @@
-/** Opens the files that a user names: paths, directory trees, standard input, strings and streams. */
+/** Opens the files that a user names: paths, patterns, directory trees, standard input, strings and streams. */
 
-import { createReadStream, readdirSync, realpathSync, statSync } from "node:fs";
-import { join, relative } from "node:path";
+import { createReadStream, existsSync, readdirSync, realpathSync, statSync } from "node:fs";
+import { isAbsolute, join, normalize, relative, sep } from "node:path";
 import { addAbortSignal } from "node:stream";
 
+import { uniq } from "es-toolkit";
+
 import { describeSystemError } from "#traces/util/format.ts";
-import type { FileChunks } from "./lines.ts";
+import type { FileChunks } from "./text.ts";
 
 /** A named stream that contains a plain or gzip-compressed log. */
 export interface StreamedLogFile {
@@ -20,16 +22,14 @@ export type LogSource = string | { readonly name: string; readonly text: string 
 export const nameOfSource = (source: LogSource): string =>
   typeof source === "string" ? source : source.name;
 
-export function describeUnreadablePath(path: string, error: unknown): string {
-  // The shells of Windows pass a pattern such as logs\*.gz on as it is.
-  const advice = /[*?]/.test(path)
-    ? "quorate does not expand wildcards. Name the folder, and it reads all files in it."
-    : "Check the path and its permissions.";
-  return `${path}: cannot be read (${describeSystemError(error)}). ${advice}`;
-}
+export const describeUnreadablePath = (path: string, error: unknown): string =>
+  `${path}: cannot be read (${describeSystemError(error)}). Check the path and its permissions.`;
 
 /** Lists the files of a source. They are opened lazily, because a directory can contain thousands. */
-export function openSource(source: LogSource, signal?: AbortSignal): StreamedLogFile[] {
+export async function openSource(
+  source: LogSource,
+  signal?: AbortSignal,
+): Promise<StreamedLogFile[]> {
   if (typeof source !== "string")
     return ["text" in source ? { name: source.name, chunks: [source.text] } : source];
   if (source === "-") {
@@ -37,10 +37,24 @@ export function openSource(source: LogSource, signal?: AbortSignal): StreamedLog
     if (signal !== undefined) addAbortSignal(signal, process.stdin);
     return [{ name: source, chunks: process.stdin }];
   }
-  return listFilesRecursively(source).map((name) => ({
+  const paths = await expandPattern(source);
+  return uniq(paths.flatMap(listFilesRecursively)).map((name) => ({
     name,
     chunks: { [Symbol.asyncIterator]: () => createReadStream(name).iterator() },
   }));
+}
+
+/** The shells of Windows pass a pattern such as logs\*.gz on as it is. */
+async function expandPattern(path: string): Promise<string[]> {
+  if (!/[*?]/.test(path) || existsSync(path)) return [path];
+  const { glob } = await import("tinyglobby");
+  const matches = await glob(path.replaceAll(sep, "/"), {
+    absolute: isAbsolute(path),
+    onlyFiles: false,
+    expandDirectories: false,
+  });
+  if (matches.length === 0) throw new Error("no file matches this pattern");
+  return matches.map(normalize).toSorted();
 }
 
 /**

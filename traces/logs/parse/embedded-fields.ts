@@ -73,8 +73,7 @@ export interface KeyValueLine {
 }
 
 const key = String.raw`(?<!\w)([A-Za-z@_][\w.@-]{0,60})"?`;
-/** The closing quote is optional, because the line may have been cut. */
-const quotedValue = String.raw`"((?:[^"\\]|\\.)*)"?`;
+const quotedValue = String.raw`"((?:[^"\\]|\\.)*)"`;
 const bareValue = String.raw`([^\s,\]}"{[][^\s,\]}"]*)`;
 const keyValuePair = new RegExp(`${key}[=:] ?(?:${quotedValue}|${bareValue})`, "g");
 
@@ -88,7 +87,6 @@ const maxKeyValueLength = 10_000;
  *
  *     time="…" level=info msg="peer became active"                      logrus and logfmt
  *     [2026/03/13 05:51:09] [INFO] [peer.go:68] ["peer became active"]  TiDB
- *     ft","caller":"x","msg":"peer became active"}                      JSON that was cut
  */
 export function parseKeyValueLine(text: string): KeyValueLine | null {
   if (!["msg", "message", '] ["'].some((marker) => text.includes(marker))) return null;

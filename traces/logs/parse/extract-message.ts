@@ -8,12 +8,15 @@
  * words. The wrappers are kept, because they tell when and where the line was logged (see origin.ts).
  */
 
+import { uniqBy } from "es-toolkit";
+
 import { parseRaftLine, type ParsedRaftLine } from "#traces/format/raft-lines.ts";
 import type { ServerLogEvent } from "#traces/logs/history/history.ts";
 import { beginsLikeJsonObject, listJsonObjects, parseKeyValueLine } from "./embedded-fields.ts";
 import {
   mayContainEtcdServerEvent,
   parseEtcdServerEvents,
+  reportsLostPeer,
   serverLineMarkers,
 } from "./server-lines.ts";
 import { parseServerWarning, warningMarkers, type WarningContent } from "./server-warnings.ts";
@@ -36,6 +39,11 @@ interface UnknownRaftMessage {
   readonly kind: "unknownRaft";
 }
 
+/** A message of the server that is cut, or lacks the fields that say what it is about. */
+interface PartialMessage {
+  readonly kind: "partial";
+}
+
 export interface ServerMessage {
   readonly kind: "server";
   readonly wrappers: LogMessageWrappers;
@@ -51,14 +59,28 @@ export interface WarningMessage {
   readonly warning: WarningContent;
 }
 
-export type ExtractedLogMessage = RaftMessage | UnknownRaftMessage | ServerMessage | WarningMessage;
+export type ExtractedLogMessage =
+  RaftMessage | UnknownRaftMessage | PartialMessage | ServerMessage | WarningMessage;
 
 type Messages = readonly ExtractedLogMessage[];
 
-/** Returns the messages in a line, in order. There can be many, since a JSON export may be one line. */
+/** Returns the messages in a line, in order. There can be several, as when a line break was lost. */
 export function extractLogMessages(line: string): Messages {
-  return relevantText.test(line) ? searchText(line, [], 0) : [];
+  // The messages are kept, and without the copy each would keep a whole chunk of its file in memory.
+  return relevantText.test(line) ? searchText(structuredClone(line), [], 0) : [];
 }
+
+/** Classifies a text that is known to be incomplete. Returns nothing if it has none of etcd's words. */
+export function classifyFragment(text: string): Messages {
+  if (raftMessageStart.test(text)) return [{ kind: "unknownRaft" }];
+  return mayContainEtcdServerEvent(text) || zapEntryStart.test(text) ? [{ kind: "partial" }] : [];
+}
+
+const zapEntryStart = /\{\\*"level\\*":\\*"\w+\\*",\\*"ts/;
+
+/** Tests whether a line begins an entry of etcd's JSON logger, but does not finish it. */
+export const isUnfinishedEntry = (line: string): boolean =>
+  !line.includes("}") && zapEntryStart.test(line);
 
 /** Returns the object that directly encloses a message, or null if the line is plain text. */
 export const findInnermostFields = (wrappers: LogMessageWrappers): StructuredLogFields | null =>
@@ -82,15 +104,33 @@ function searchText(text: string, wrappers: LogMessageWrappers, depth: number): 
     // In zap's console format, the message precedes an object that holds only its fields.
     return searchPlainText(prefix, [...wrappers, fields]);
   });
+
+  const gaps = [0, ...objects.map(({ end }) => end)].map((from, i) =>
+    text.slice(from, objects[i]?.start),
+  );
+  const broken = gaps.filter((gap) => jsonRemains.test(gap));
+  if (broken.length > 0) return [...inJson, ...classifyFragment(broken.join(" "))];
+
   const isAllJson = objects.at(-1)?.end === text.length && beginsLikeJsonObject(text);
   if (inJson.length > 0 || isAllJson) return inJson;
+
+  if (incompleteMessage.test(text)) return classifyFragment(text);
 
   const inPairs = searchKeyValueLine(text, wrappers, depth);
   return inPairs.length > 0 ? inPairs : searchPlainText(stripBrackets(text), wrappers);
 }
 
-/** The keys that usually hold the message. If an object has none, all its values are searched. */
-const messageKeys = ["msg", "message", "MESSAGE", "log", "@message", "textPayload"];
+/** Matches a message in logfmt that lost its end, or one in YAML, whose fields are on other lines. */
+const incompleteMessage = /\b(?:msg|message)="[^"]*$|^\s{0,40}(?:msg|message|textPayload): /;
+
+/** Matches what is left of an entry in JSON that lost its beginning or its end, or of zap's fields. */
+const jsonRemains = /"(?:msg|message|MESSAGE|log|level)"\s*:\s*"|\t\{"|[\w\]).]"\}\]?$/;
+
+/**
+ * The keys that usually hold the message. A log store's copy of the whole line comes first, since it may have
+ * extracted `msg` without the other fields. If an object has none of these, all its values are searched.
+ */
+const messageKeys = ["_raw", "Line", "msg", "message", "MESSAGE", "log", "@message", "textPayload"];
 
 function searchValue(value: unknown, wrappers: LogMessageWrappers, depth: number): Messages {
   if (typeof value === "string") {
@@ -101,10 +141,18 @@ function searchValue(value: unknown, wrappers: LogMessageWrappers, depth: number
 
   const fields = value as StructuredLogFields;
   const key = messageKeys.find((name) => typeof fields[name] === "string");
-  const children = key === undefined ? Object.values(fields) : [fields[key]];
-  const inner = Array.isArray(value) ? wrappers : [...wrappers, fields];
-  return children.flatMap((child) => searchValue(child, inner, depth + 1));
+  if (Array.isArray(value))
+    return value.flatMap((child) => searchValue(child, wrappers, depth + 1));
+
+  const inner = [...wrappers, fields];
+  if (key !== undefined) return searchValue(fields[key], inner, depth + 1);
+  // An export can have one message under several keys.
+  const found = Object.values(fields).map((child) => searchValue(child, inner, depth + 1));
+  return uniqBy(found, (messages) => messages.map(identifyMessage).join()).flat();
 }
+
+const identifyMessage = (message: ExtractedLogMessage): string =>
+  "text" in message ? message.text : message.kind;
 
 function searchKeyValueLine(text: string, wrappers: LogMessageWrappers, depth: number): Messages {
   const line = parseKeyValueLine(text);
@@ -147,8 +195,11 @@ const raftMessageStart = new RegExp(
   String.raw`(?<![\w.\-])(?:raft\.node: [0-9a-f]{1,16} |newRaft [0-9a-f]{1,16} \[|${raftOpenings}|[0-9a-f]{1,16} (?:${raftPredicates}))`,
 );
 
-/** Matches what may follow a Raft message: a field, a table's border, a quote, or an escaped newline. */
-const suffixStart = /\s+[\w.-]+=\S|\s*\\?\||\s*["'`<>;]|\\[nrt]/;
+/**
+ * Matches what may follow a Raft message: a field, a table's border, a quote, or an escaped newline.
+ * A `>` at the very end is where a pager has cut the line.
+ */
+const suffixStart = /\s+[\w.-]+=\S|\s*\\?\||\s*["'`<;]|\s*>(?!$)|\\[nrt]/;
 
 function findRaftMessage(
   line: string,
@@ -166,7 +217,7 @@ function findRaftMessage(
   const end = rest.search(suffixStart);
   const text = end === -1 ? rest : rest.slice(0, end);
   const parsed = parseRaftLine(text);
-  if (parsed === null) return { kind: "unknownRaft" };
+  if (parsed === null) return otherProgramPrefix.test(line) ? null : { kind: "unknownRaft" };
   return { kind: "raft", wrappers, text, parsed, suffix: rest.slice(text.length) };
 }
 
@@ -179,7 +230,10 @@ const maxPrefixLength = 300;
 /** Only this many characters of a server message are parsed, to bound the cost of long lines. */
 const maxMessageLength = 4000;
 
-function findServerMessage(line: string, outer: LogMessageWrappers): ServerMessage | null {
+function findServerMessage(
+  line: string,
+  outer: LogMessageWrappers,
+): ServerMessage | PartialMessage | null {
   const fields = findInnermostFields(outer);
   const isFatal = fatalLevel.test(line.slice(0, maxPrefixLength));
   if (fields === null && !isFatal && !mayContainEtcdServerEvent(line)) return null;
@@ -191,6 +245,7 @@ function findServerMessage(line: string, outer: LogMessageWrappers): ServerMessa
     const text = line.slice(offset, offset + maxMessageLength).trimEnd();
     const events = parseEtcdServerEvents(text, fields, isFatal);
     const [event] = events;
+    if (event === undefined && reportsLostPeer(text)) return { kind: "partial" };
     if (event === undefined || (fields === null && isExitOfOtherProgram(line, event))) continue;
     return { kind: "server", wrappers: [...outer, line.slice(0, offset)], text, events };
   }

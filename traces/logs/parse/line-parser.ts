@@ -3,7 +3,7 @@
  *
  *     a Raft line            I | raft: 4bc7141c11bf71da became follower at term 151
  *     a server line          I | rafthttp: peer 9c64fba479c5e94 became active
- *     an unknown Raft line   I | raft: 4bc7141c11bf71da became follo
+ *     a partial line         I | raft: 4bc7141c11bf71da became follo
  *     noise                  W | etcdserver: apply entries took too long
  *
  * Whichever it is, a fatal error or a serious warning is also kept as a problem.
@@ -11,34 +11,41 @@
 
 import { loggingMemberIdOf } from "#traces/format/raft-lines.ts";
 import type { LoggedProblem, SourceLocation } from "#traces/logs/history/history.ts";
-import type { FilePath } from "#traces/logs/history/identifiers.ts";
+import type { FilePath, MemberId } from "#traces/logs/history/identifiers.ts";
+import { readOwnTerm } from "#traces/logs/history/missing-lines.ts";
 import { hasEtcdSource, hasEtcdUnit, isEtcdMessage } from "./etcd-signs.ts";
 import {
+  classifyFragment,
   extractLogMessages,
   findInnermostFields,
+  isUnfinishedEntry,
   type ExtractedLogMessage,
   type RaftMessage,
   type ServerMessage,
 } from "./extract-message.ts";
 import { inferMemberNameFromPath, parseLogLineMetadata } from "./origin.ts";
+import { PartialLines } from "./partial-lines.ts";
 import type { RecordBuffer } from "./record-limit.ts";
 import { startupStages, type RaftRecord, type ServerRecord, type StartupStage } from "./record.ts";
 import { parseLocalMemberId, rejectedOptions } from "./server-lines.ts";
 import { shortenMessage } from "./server-warnings.ts";
+import type { Fragment, Line, LossSink } from "./unwrap/sink.ts";
 
 const maxProblems = 20;
+const maxWarnings = 3;
 
-/** Matches the message of an indented JSON entry, whose time and other fields are on other lines. */
-const loneMessageField = /^\s+"msg": "[^"]*",?\s*$/;
-
-export class LineParser {
+export class LineParser implements LossSink {
   readonly file: FilePath;
+  readonly partialLines = new PartialLines();
+  readonly warnings: string[] = [];
   readonly #records: RecordBuffer;
   readonly #problems = new Map<string, LoggedProblem>();
   readonly #counts = { raft: 0, unknownCount: 0 };
   #firstUnknownLine: number | null = null;
   /** The member that the latest heading names, such as `==> etcd-1.log <==`. */
   #heading: string | null = null;
+  /** The latest term that each member has logged as its own. */
+  readonly #terms = new Map<MemberId | null, number>();
   #showsEtcd = false;
   #hasInfoLevel = false;
 
@@ -47,28 +54,37 @@ export class LineParser {
     this.#records = records;
   }
 
-  parse(text: string, line: number): void {
-    const location = { file: this.file, line };
-    const messages = extractUsableMessages(text);
+  add({ text, number: line, end }: Line): void {
+    if (isUnfinishedEntry(text)) {
+      this.addCutLine({ text, number: line });
+      return;
+    }
+    const messages = extractLogMessages(text);
+    if (end === "endOfFile" && this.#hasCutTerm(text, messages)) {
+      this.addCutLine({ text, number: line });
+      return;
+    }
 
     this.#showsEtcd ||= showsEtcd(text, messages);
     this.#hasInfoLevel ||= isAtInfoLevel(text);
-
-    for (const message of messages) {
-      if (message.kind === "warning") {
-        const { threat, text: quote } = message.warning;
-        if (threat !== null) this.#addProblem(threat, { kind: "warning", location, text: quote });
-      } else if (message.kind === "unknownRaft") {
-        this.#counts.unknownCount += 1;
-        this.#firstUnknownLine ??= line;
-      } else {
-        this.#addRecords(message, { location, heading: this.#heading });
-        this.#addExit(message, location);
-      }
-    }
-
+    this.#addMessages(messages, line);
     if (messages.every(({ kind }) => kind === "warning"))
       this.#heading = parseHeading(text) ?? this.#heading;
+  }
+
+  addCutLine({ text, number }: Fragment): void {
+    this.#showsEtcd ||= hasEtcdSource(text);
+    this.#hasInfoLevel ||= isAtInfoLevel(text);
+    const [message = { kind: "partial" }] = classifyFragment(text);
+    this.#addMessages([message], number);
+  }
+
+  addFragment({ text, number }: Fragment): void {
+    this.#addMessages(classifyFragment(text), number);
+  }
+
+  addWarning(warning: string): void {
+    if (this.warnings.length < maxWarnings) this.warnings.push(warning);
   }
 
   finish() {
@@ -86,8 +102,34 @@ export class LineParser {
     };
   }
 
+  #hasCutTerm(line: string, [message]: readonly ExtractedLogMessage[]): boolean {
+    if (message?.kind !== "raft" || !line.endsWith(message.text)) return false;
+    return endsInCutTerm(message, this.#terms.get(loggingMemberIdOf(message.parsed)));
+  }
+
+  #addMessages(messages: readonly ExtractedLogMessage[], line: number): void {
+    for (const message of messages) {
+      const location = { file: this.file, line };
+      if (message.kind === "warning") {
+        const { threat, text: quote } = message.warning;
+        if (threat !== null) this.#addProblem(threat, { kind: "warning", location, text: quote });
+      } else if (message.kind === "partial") {
+        this.partialLines.add(line);
+      } else if (message.kind === "unknownRaft") {
+        this.partialLines.add(line);
+        this.#counts.unknownCount += 1;
+        this.#firstUnknownLine ??= line;
+      } else {
+        this.#addRecords(message, { location, heading: this.#heading });
+        this.#addExit(message, location);
+      }
+    }
+  }
+
   #addRecords(message: RaftMessage | ServerMessage, context: LineContext): void {
     if (message.kind === "raft") {
+      const term = readOwnTerm(message.parsed);
+      if (term !== undefined) this.#terms.set(loggingMemberIdOf(message.parsed), term);
       this.#counts.raft += 1;
       this.#records.add(createRaftRecord(message, context));
     } else {
@@ -111,13 +153,14 @@ export class LineParser {
 }
 
 /**
- * After `jq .`, each message stands on a line of its own, without its time. A history built from those
- * would show a false outage, so its Raft lines count as unknown, and the user is told to use `jq -c`.
+ * A log that was copied while etcd wrote to it can end within a number. Nothing marks that in plain text,
+ * but `became leader at term 2` cannot follow the same member's `became candidate at term 21`.
  */
-function extractUsableMessages(line: string): readonly ExtractedLogMessage[] {
-  const messages = extractLogMessages(line);
-  if (!loneMessageField.test(line)) return messages;
-  return messages.filter((message) => message.kind === "raft").map(() => ({ kind: "unknownRaft" }));
+function endsInCutTerm({ text, parsed }: RaftMessage, previousTerm: number | undefined): boolean {
+  const term = readOwnTerm(parsed);
+  if (term === undefined || previousTerm === undefined || term >= previousTerm) return false;
+  const mayBeCut = (whole: number) => String(whole).startsWith(String(term));
+  return text.endsWith(` ${term}`) && (mayBeCut(previousTerm) || mayBeCut(previousTerm + 1));
 }
 
 /** Tests for a sign that etcd wrote a line, and not another program that logs in the same format. */

@@ -1,15 +1,18 @@
 /**
- * Reads files into records. A file's rows are restored to whole lines (screen-rows.ts), each line is
+ * Reads files into records. A file's rows are restored to whole lines (unwrap/), each line is
  * parsed (line-parser.ts), and the records of all files share one limit (record-limit.ts).
  */
 
-import { NotALogError, readLines } from "#traces/logs/files/lines.ts";
+import { attempt, attemptAsync, compact, sortBy } from "es-toolkit";
+
+import { readRows, type Row } from "#traces/logs/files/rows.ts";
 import type { StreamedLogFile } from "#traces/logs/files/sources.ts";
+import { NotALogError, NotTextError } from "#traces/logs/files/text.ts";
 import { describeSystemError, formatWithThousandsSeparators } from "#traces/util/format.ts";
 import { LineParser } from "./line-parser.ts";
 import type { RecordLimit } from "./record-limit.ts";
-import type { ParsedLogFile, ReadFailure } from "./record.ts";
-import { LineRestorer } from "./screen-rows.ts";
+import type { LogRecord, ParsedLogFile, ReadFailure } from "./record.ts";
+import { Unwrapper } from "./unwrap/unwrap.ts";
 
 /**
  * Parses files, and keeps as many records as the limit allows. A file that cannot be read to
@@ -32,8 +35,7 @@ export async function parseLogFiles(
 interface FileReading {
   readonly parser: LineParser;
   readonly rows: number;
-  readonly cutLines: number;
-  readonly warnings: readonly string[];
+  readonly hasStreams: boolean;
   readonly readFailure: ReadFailure | null;
 }
 
@@ -44,62 +46,75 @@ async function readFile(
   parser: LineParser,
   timeout: AbortSignal,
 ): Promise<FileReading> {
-  const restorer = new LineRestorer((text, line) => parser.parse(text, line));
-  const warnings: string[] = [];
+  const unwrapper = new Unwrapper((line) => parser.add(line), parser);
   let rows = 0;
-  function readRow(row: string): void {
-    if (rows < maxHeaderRows) rejectOwnDocument(row);
-    if (suppressionNotice.test(row))
-      warnings[0] ??= `the journal has dropped messages at line ${rows + 1}`;
-    restorer.add(row);
-    rows += 1;
+  let hasSuppression = false;
+  function readRow(row: Row): void {
+    rows = row.number;
+    if (rows <= maxHeaderRows) rejectOtherDocument(row.text);
+    if (!hasSuppression && suppressionNotice.test(row.text)) {
+      hasSuppression = true;
+      parser.addWarning(`the journal has dropped messages at line ${rows}`);
+    }
+    unwrapper.add(row);
     timeout.throwIfAborted();
   }
 
-  const readFailure = await readLines(chunks, readRow, warnings).then(
-    () => null,
-    (error: unknown) => toReadFailure(timeout.aborted ? "the time limit was reached" : error),
-  );
-  restorer.finish();
-  return { parser, rows, cutLines: restorer.cutLines, warnings, readFailure };
+  const [readError] = await attemptAsync(() => readRows(chunks, readRow));
+  const [finishError] = attempt(() => unwrapper.finish());
+  const error =
+    readError !== null && timeout.aborted
+      ? "the time limit was reached"
+      : (readError ?? finishError);
+  const readFailure = error === null ? null : toReadFailure(error);
+  return { parser, rows, hasStreams: unwrapper.hasStreams, readFailure };
 }
 
-/** Our JSON documents state their format within this many rows. */
+/** Our JSON documents state their format within this many rows, and Jepsen names its logger. */
 const maxHeaderRows = 5;
 
-/** Traces and reports quote the lines of logs, but not in their order, so they must not be parsed. */
-function rejectOwnDocument(row: string): void {
+/** These files can quote the lines of logs, but not in their order, so they must not be parsed. */
+function rejectOtherDocument(row: string): void {
   const format = /"format":\s*"quorate-([a-z]+)/.exec(row)?.[1];
   if (format === "trace")
     throw new NotALogError('it is a trace and not a log; "quorate replay" verifies it');
   if (format !== undefined) throw new NotALogError("it is a document of quorate and not a log");
+  if (/\sjepsen\.(?:cli|core|util|print)(?::| -) /.test(row))
+    throw new NotALogError("it is a log of Jepsen and not of etcd");
+  if (row.startsWith("insertId: "))
+    throw new Error("YAML is not supported; export the logs with gcloud's --format=json");
 }
 
-const toReadFailure = (error: unknown): ReadFailure => ({
-  kind: error instanceof NotALogError ? "notALog" : "unreadable",
-  reason: describeSystemError(error),
-});
+function toReadFailure(error: unknown): ReadFailure {
+  const reason = describeSystemError(error);
+  if (error instanceof NotALogError) return { kind: "notALog", reason };
+  return { kind: error instanceof NotTextError ? "notText" : "unreadable", reason };
+}
 
 function finishFile(reading: FileReading, { maxRecords }: RecordLimit): ParsedLogFile {
-  const { parser, rows, cutLines, readFailure } = reading;
+  const { parser, rows, hasStreams, readFailure } = reading;
   const { records, showsEtcd, droppedLines, statistics } = parser.finish();
 
-  const warnings: string[] = [];
-  if (readFailure !== null)
-    warnings.push(`reading stopped before the end of the file (${readFailure.reason})`);
-  warnings.push(...reading.warnings);
-  if (droppedLines > 0) warnings.push(describeDroppedLines(droppedLines, maxRecords));
-
+  const warnings = compact([
+    readFailure && `reading stopped before the end of the file (${readFailure.reason})`,
+    ...parser.warnings,
+    parser.partialLines.describe(),
+    droppedLines > 0 && describeDroppedLines(droppedLines, maxRecords),
+  ]);
   const report = {
     file: parser.file,
     lines: rows,
-    cutLines,
+    cutLines: parser.partialLines.countInner(rows),
     droppedLines,
     warnings,
     ...statistics,
   };
-  return { records, report, showsEtcd, readFailure };
+  return { records: hasStreams ? mergeStreams(records) : records, report, showsEtcd, readFailure };
 }
+
+/** Loki can give one member a stream for each level. Its own time of each line tells how they interleave. */
+const mergeStreams = (records: readonly LogRecord[]): LogRecord[] =>
+  sortBy(records, [({ outerTimestamp, timestamp }) => (outerTimestamp ?? timestamp)?.ms]);
 
 function describeDroppedLines(droppedLines: number, maxRecords: number): string {
   const [dropped, max] = [droppedLines, maxRecords].map(formatWithThousandsSeparators);

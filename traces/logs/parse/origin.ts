@@ -51,11 +51,17 @@ export function parseLogLineMetadata(wrappers: LogMessageWrappers): LogLineMetad
   return { timestamp, outerTimestamp, pid, origin, callerRelease };
 }
 
-const timestampKey = /^@?(?:ts|time|timestamp|date|datetime|__REALTIME_TIMESTAMP)$/i;
+const timestampKey = /^[@_]?(?:time|timestamp|date|datetime|_REALTIME_TIMESTAMP|TimeGenerated)\b/i;
 
+/** etcd's own time is the most exact, and an export may list it beside that of the log store. */
 function parseTimestampFromFields(fields: StructuredLogFields): LogTimestamp | null {
-  const key = Object.keys(fields).find((name) => timestampKey.test(name));
-  return key === undefined ? null : parseTimestampField(fields[key]);
+  const own = parseTimestampField(fields["ts"]);
+  if (own !== null) return own;
+  for (const key of Object.keys(fields)) {
+    const timestamp = timestampKey.test(key) ? parseTimestampField(fields[key]) : null;
+    if (timestamp !== null) return timestamp;
+  }
+  return null;
 }
 
 /** Matches container runtimes and shells. The journal reports their process ID instead of etcd's. */
@@ -99,6 +105,7 @@ const originKeys: readonly RegExp[] = [
   /\bpod(?:[._-]?name)?$/i,
   /\bcontainer(?:[._-]?name)?$/i,
   /(?:\b|_)(?:host|node)(?:[._-]?name)?$/i,
+  /\blog_?stream(?:_?name)?$/i,
 ];
 const maxFieldDepth = 3;
 
@@ -169,7 +176,7 @@ function inferOriginFromPrefix(prefix: string): string | null {
 
 /** Matches extensions and the marks of rotation, as in `.log.1.gz` or `.log-20260313`. */
 const fileSuffixes =
-  /(?:\.(?:log|txt|text|journal|ndjson|jsonl?|old|bak|gz|\d+|\d{8}-\d{6})|-\d{8})+$/;
+  /(?:\.(?:log|txt|text|journal|ndjson|jsonl?|[ct]sv|old|bak|gz|\d+|\d{8}-\d{6})|-\d{8})+$/i;
 
 /**
  * Returns the last part of a path that could name a member, such as "infra1" in `infra1/logs/etcd.log`.

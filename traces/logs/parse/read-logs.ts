@@ -24,6 +24,7 @@ import { inferClusterSize, listMembersWithoutLog } from "#traces/logs/history/me
 import { detectSettings } from "#traces/logs/history/settings.ts";
 import { groupToMap } from "#traces/util/group.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
+import { orderDayAndMonth } from "./day-and-month.ts";
 import { joinRotatedLogs, rejectOverlappingFiles } from "./line-order.ts";
 import { parseLogFiles } from "./log-file.ts";
 import { assignMemberNames } from "./member-names.ts";
@@ -68,10 +69,11 @@ export async function readLogs(
   const { members: aliases = [], maxRecords = defaultMaxRecords, isUnread, maxSeconds } = options;
   const limit = new RecordLimit(maxRecords, isUnread);
   const timeout = startTimeout(maxSeconds);
-  const opened = sources.flatMap((source) => open(source, timeout));
+  const opened = (await Promise.all(sources.map((source) => open(source, timeout)))).flat();
   const { logs, skipped } = selectEtcdLogs(await parseLogFiles(opened, limit, timeout));
 
-  const { wholeMembers, names, unattributed } = buildMembers(rollOverNewYear(logs), aliases);
+  const dated = rollOverNewYear(orderDayAndMonth(logs));
+  const { wholeMembers, names, unattributed } = buildMembers(dated, aliases);
   const { members, reset } = cutAtReset(wholeMembers);
   // Members that were restored separately can share an ID, so an overlap counts only before a reset.
   members.forEach(rejectOverlappingFiles);
@@ -87,9 +89,9 @@ export async function readLogs(
   };
 }
 
-function open(source: LogSource, timeout: AbortSignal): StreamedLogFile[] {
+async function open(source: LogSource, timeout: AbortSignal): Promise<StreamedLogFile[]> {
   try {
-    return openSource(source, timeout);
+    return await openSource(source, timeout);
   } catch (error) {
     throw new UsageError(describeUnreadablePath(nameOfSource(source), error));
   }

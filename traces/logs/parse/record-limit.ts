@@ -10,6 +10,7 @@
 import { maxBy, sumBy } from "es-toolkit";
 
 import type { ServerLogEvent } from "#traces/logs/history/history.ts";
+import { isNewestFirst, reverseMessages } from "./newest-first.ts";
 import type { LogRecord } from "./record.ts";
 
 export type RecordTest = (record: LogRecord) => boolean;
@@ -50,7 +51,7 @@ export class RecordLimit {
   }
 }
 
-/** The records of one file, in its order. */
+/** The records of one file. */
 export class RecordBuffer {
   readonly #limit: RecordLimit;
   #records: LogRecord[] = [];
@@ -72,23 +73,34 @@ export class RecordBuffer {
   /** Returns the number of records that it has removed. They do not count as dropped. */
   dropUnread(isUnread: RecordTest): number {
     const oldSize = this.size;
-    this.#records = dropUnreadRepetitions(this.#records, isUnread);
+    this.#filter((records) => dropUnreadRepetitions(records, isUnread));
     return oldSize - this.size;
   }
 
   /** Drops about a quarter of the records or more, and returns their number. */
   shrink(): number {
     const oldSize = this.size;
-    this.#records = dropRepetitions(this.#records);
-    if (this.size > 0.75 * oldSize)
-      this.#records = dropOlderHalf(this.#records, Math.min(maxStartupRecords, oldSize / 4));
+    this.#filter((records) => {
+      const kept = dropRepetitions(records);
+      if (kept.length <= 0.75 * oldSize) return kept;
+      return dropOlderHalf(kept, Math.min(maxStartupRecords, oldSize / 4));
+    });
 
     this.#dropped += oldSize - this.size;
     return oldSize - this.size;
   }
 
+  /** Returns the records with the oldest first. */
   finish(): { readonly records: readonly LogRecord[]; readonly dropped: number } {
-    return { records: this.#records, dropped: this.#dropped };
+    const records = isNewestFirst(this.#records) ? reverseMessages(this.#records) : this.#records;
+    return { records, dropped: this.#dropped };
+  }
+
+  /** Gives the records to `select` with the oldest first, and keeps those that it returns. */
+  #filter(select: (records: readonly LogRecord[]) => LogRecord[]): void {
+    this.#records = isNewestFirst(this.#records)
+      ? reverseMessages(select(reverseMessages(this.#records)))
+      : select(this.#records);
   }
 }
 

@@ -73,7 +73,7 @@ export type StartupStage = (typeof startupStages)[keyof typeof startupStages];
 
 /** What one file says. It is not yet known whether it is a log of etcd, or who wrote its lines. */
 export interface ParsedLogFile {
-  /** In the order of the file. */
+  /** In the order of the file, or the reverse if its newest line comes first. */
   readonly records: readonly LogRecord[];
   readonly report: FileParseReport;
   /** Whether the file has a line that only etcd writes. */
@@ -83,8 +83,8 @@ export interface ParsedLogFile {
 }
 
 export interface ReadFailure {
-  /** "notALog" is for a picture, a trace or the like. "unreadable" content may well be a log. */
-  readonly kind: "notALog" | "unreadable";
+  /** "notALog" is for a trace or the like, and "notText" for a picture. "unreadable" content may well be a log. */
+  readonly kind: "notALog" | "notText" | "unreadable";
   readonly reason: string;
 }
 

@@ -30,7 +30,8 @@ export function selectEtcdLogs(files: readonly ParsedLogFile[]) {
 
 function describeSkippedFile({ report: { file, lines }, readFailure }: ParsedLogFile): SkippedFile {
   const isDamaged = readFailure?.kind === "unreadable";
-  const mayBeLog = isDamaged || /\.(?:log|journal)\b/.test(basename(file));
+  const isNamedLikeLog = /\.(?:log|journal)\b/i.test(basename(file));
+  const mayBeLog = isDamaged || (isNamedLikeLog && readFailure?.kind !== "notALog");
 
   let reason = lines === 0 ? "the input is empty" : "no line is in a format of etcd";
   if (readFailure !== null) reason = `cannot be read (${readFailure.reason})`;

@@ -46,6 +46,12 @@ const rulesByMessage = new Map(
   serverEventRules.flatMap((rule) => (rule.messages ?? []).map((text) => [text, rule] as const)),
 );
 
+/** Tests for a message of zap that says a connection was lost, and leaves it to a field to say whose. */
+export function reportsLostPeer(message: string): boolean {
+  const kind = rulesByMessage.get(message)?.create({ peer: "0" })?.kind;
+  return kind === "streamLost" || kind === "peerInactive";
+}
+
 function parseStructuredEvent(message: string, fields: StructuredLogFields): ServerLogEvent | null {
   const rule = rulesByMessage.get(message);
   if (rule !== undefined) return rule.create(extractValues(fields));

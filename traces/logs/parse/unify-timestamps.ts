@@ -40,7 +40,7 @@ export function rollOverNewYear(logs: readonly ParsedLogFile[]): readonly Parsed
   return logs.map((log) => correctFile(log, rollOver));
 }
 
-function listTimestampsOfFile({ records }: ParsedLogFile): LogTimestamp[] {
+export function listTimestampsOfFile({ records }: ParsedLogFile): LogTimestamp[] {
   return [
     ...records.map(({ timestamp }) => timestamp),
     ...records.map(({ outerTimestamp }) => outerTimestamp),
@@ -48,7 +48,7 @@ function listTimestampsOfFile({ records }: ParsedLogFile): LogTimestamp[] {
 }
 
 /** Corrects the timestamps that {@link listTimestampsOfFile} lists. */
-function correctFile(log: ParsedLogFile, correct: Correction): ParsedLogFile {
+export function correctFile(log: ParsedLogFile, correct: Correction): ParsedLogFile {
   const records = log.records.map((record) => ({
     ...record,
     timestamp: record.timestamp && correct(record.timestamp),

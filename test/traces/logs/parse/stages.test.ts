@@ -42,8 +42,13 @@ const campaign = (seconds: number, term: number) =>
 
 test.for([
   [
-    /a\.log:1: the newest line comes first/,
-    { "a.log": log(campaign(3, 3), campaign(2, 2), campaign(1, 1)) },
+    /a\.log:1: the newest line of this member comes first/,
+    {
+      "a.log": log(
+        ...[3, 2, 1].map((i) => campaign(i, i)),
+        ...[1, 2, 3, 4].map((i) => [i, `${b} became candidate at term ${i}`] as const),
+      ),
+    },
   ],
   [
     /a\.log:3: this line is older/,

@@ -5,7 +5,7 @@
  *     Mar 13 05:51:09 host etcd[846]: a1 became follower at te
  *     rm 151
  *
- * A pager *cuts* it instead. We then drop its last word, because "term 15" may have been "term 151":
+ * A pager *cuts* it instead. That line is lost, because "term 15" may have been "term 151":
  *
  *     Mar 13 05:51:09 host etcd[846]: a1 became follower at term 15>
  *
@@ -14,7 +14,8 @@
 
 import { uniqBy } from "es-toolkit";
 
-import { extractLogMessages } from "./extract-message.ts";
+import { extractLogMessages, isUnfinishedEntry } from "#traces/logs/parse/extract-message.ts";
+import type { Line, LineSink, LossSink } from "./sink.ts";
 
 type Layout =
   | { readonly kind: "wholeLines" }
@@ -36,30 +37,26 @@ const maxJoinedLength = 20_000;
 /** Matches what a pager puts where it has cut a line. */
 const cutMark = /(?:>|…|\.\.\.)$/;
 
-/** Turns the rows of a file into lines, each with the one-based number of its first row. */
-export class LineRestorer {
-  /** The number of lines that may have lost their end. */
-  cutLines = 0;
-
-  readonly #onLine: (text: string, number: number) => void;
+export class ScreenRowJoiner implements LineSink {
   /** The rows that are held back until the layout is known. */
-  readonly #sample: string[] = [];
+  readonly #sample: Line[] = [];
   #layout: Layout | null = null;
-  #rowNumber = 0;
   /** The wrapped line that the next row may continue: its last row, and what precedes that. */
-  #pending: { head: string; lastRow: string; readonly number: number } | null = null;
+  #pending: { head: string; lastRow: Line; readonly number: number } | null = null;
 
-  constructor(onLine: (text: string, number: number) => void) {
-    this.#onLine = onLine;
-  }
+  constructor(
+    private readonly onLine: (line: Line) => void,
+    private readonly losses: LossSink,
+  ) {}
 
-  add(row: string): void {
+  add(row: Line): void {
     if (this.#layout !== null) {
       this.#read(row, this.#layout);
       return;
     }
     this.#sample.push(row);
-    if (this.#sample.length === sampleSize || row.length > maxScreenWidth) this.#endSample();
+    if (row.isExported || row.text.length > maxScreenWidth) this.#endSample({ kind: "wholeLines" });
+    else if (this.#sample.length === sampleSize) this.#endSample();
   }
 
   finish(): void {
@@ -67,55 +64,44 @@ export class LineRestorer {
     this.#flush();
   }
 
-  #endSample(): void {
-    const layout = detectLayout(this.#sample);
+  #endSample(layout = detectLayout(this.#sample.map(({ text }) => text))): void {
     this.#layout = layout;
     for (const row of this.#sample.splice(0)) this.#read(row, layout);
   }
 
-  #read(row: string, layout: Layout): void {
-    this.#rowNumber += 1;
-    if (layout.kind === "wrapped") {
-      this.#readWrapped(row, layout);
-    } else if (layout.kind === "cut" && row.length === layout.width) {
-      this.cutLines += 1;
-      this.#onLine(row.replace(cutMark, "").replace(/[\w.-]*$/, ""), this.#rowNumber);
-    } else {
-      this.#emit(row, this.#rowNumber);
-    }
+  #read(row: Line, layout: Layout): void {
+    if (layout.kind === "wrapped") this.#readWrapped(row, layout);
+    else if (layout.kind === "cut" && row.text.length === layout.width) this.losses.addCutLine(row);
+    else this.onLine(row);
   }
 
-  #readWrapped(row: string, layout: WrappedLayout): void {
+  #readWrapped(row: Line, layout: WrappedLayout): void {
     const line = this.#pending;
     if (
       line !== null &&
       line.head.length < maxJoinedLength &&
-      continues(line.lastRow, row, layout)
+      continues(line.lastRow.text, row.text, layout)
     ) {
-      line.head += restoreSpace(line.lastRow, layout.width);
+      line.head += restoreSpace(line.lastRow.text, layout.width);
       line.lastRow = row;
       return;
     }
     this.#flush();
-    this.#pending = { head: "", lastRow: row, number: this.#rowNumber };
+    this.#pending = { head: "", lastRow: row, number: row.number };
   }
 
   #flush(): void {
-    const line = this.#pending;
+    if (this.#pending === null) return;
+    const { head, lastRow, number } = this.#pending;
     this.#pending = null;
-    if (line !== null) this.#emit(line.head + line.lastRow, line.number);
-  }
-
-  #emit(line: string, number: number): void {
-    if (isUnfinishedEntry(line)) this.cutLines += 1;
-    this.#onLine(line, number);
+    this.onLine({ ...lastRow, text: head + lastRow.text, number });
   }
 }
 
 function detectLayout(rows: readonly string[]): Layout {
   const width = Math.max(...rows.map(({ length }) => length));
   const fullRows = rows.filter(({ length }) => length === width);
-  if (width > maxScreenWidth || !showsEdgeOfScreen(fullRows)) return { kind: "wholeLines" };
+  if (!showsEdgeOfScreen(fullRows)) return { kind: "wholeLines" };
 
   // `less -S` marks every cut, whatever the next row looks like.
   if (fullRows.every((row) => row.endsWith(">"))) return { kind: "cut", width };
@@ -150,10 +136,6 @@ function showsEdgeOfScreen(longestRows: readonly string[]): boolean {
 
 const isBroken = (row: string): boolean =>
   isUnfinishedEntry(row) || extractLogMessages(row).some(({ kind }) => kind === "unknownRaft");
-
-/** Tests whether a line begins an entry of etcd's JSON logger, but does not finish it. */
-const isUnfinishedEntry = (line: string): boolean =>
-  !line.includes("}") && /\{\\*"level\\*":\\*"\w+\\*",\\*"ts/.test(line);
 
 const hasTime = (row: string): boolean => /\d\d:\d\d:\d\d/.test(row);
 

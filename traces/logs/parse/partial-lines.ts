@@ -1,0 +1,32 @@
+/**
+ * Counts the lines that were only partly understood. None is evidence: `became leader at term 2` may have
+ * been `term 21`, and a lost connection means little without its peer. But the user must hear of them.
+ */
+
+import { formatCountWithNoun } from "#traces/util/format.ts";
+
+export class PartialLines {
+  #count = 0;
+  #first = Infinity;
+  #last = 0;
+
+  add(row: number): void {
+    this.#count += 1;
+    this.#first = Math.min(this.#first, row);
+    this.#last = Math.max(this.#last, row);
+  }
+
+  /** An excerpt may cut its first and its last line, and yet lack nothing in between. */
+  countInner(rows: number): number {
+    const edges = new Set([this.#first, this.#last].filter((row) => row === 1 || row === rows));
+    return this.#count - edges.size;
+  }
+
+  /** Returns a warning, or null if there is no such line. */
+  describe(): string | null {
+    if (this.#count === 0) return null;
+    const lines = formatCountWithNoun(this.#count, "line");
+    const where = this.#count === 1 ? `line ${this.#first}` : `the first is line ${this.#first}`;
+    return `left out ${lines} that could be read only in part (${where})`;
+  }
+}
