@@ -1,6 +1,6 @@
 /**
  * Lists the precautions that advice on settings must contain, and demands each of every combination of changes
- * to which it applies. The list begins with all that quorate 1.2.0 said in its one paragraph.
+ * to which it applies.
  */
 
 import { expect, test } from "vitest";
