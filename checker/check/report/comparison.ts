@@ -9,7 +9,12 @@ import { compact, uniq } from "es-toolkit";
 
 import { formatBounds } from "#checker/check/bounds.ts";
 import type { Result, Row } from "#checker/check/result.ts";
-import type { Comparison, Difference, Measure } from "#checker/methods/comparison/figures.ts";
+import {
+  isTime,
+  type Comparison,
+  type Difference,
+  type Measure,
+} from "#checker/methods/comparison/figures.ts";
 import { formatList, formatWithThousandsSeparators as formatCount } from "#traces/util/format.ts";
 
 export const findComparison = ({ results, besideBase }: Row): Result | undefined =>
@@ -24,9 +29,10 @@ const figureNames: Record<Measure, string> = {
   laterRead: "waiting times",
   elections: "elections",
   failedTransfers: "failed transfers",
+  snapshots: "snapshots",
 };
 
-/** All that the comparison measures. A change that floods its followers with snapshots is no worse in these. */
+/** All that the comparison measures. A change that sends twice as many heartbeats is no worse in these. */
 export const comparedFigures = formatList(uniq(Object.values(figureNames)), "or");
 
 /** Gives the largest loss and the largest gain. If the user has not asked for the comparison, one is enough. */
@@ -50,7 +56,7 @@ export function describeComparison({ comparison, bounds }: Result, isAsked = tru
 
   const sizes = formatBounds({ members: bounds!.members! });
   const extent = [`${formatCount(cases)} simulated cases with ${sizes}`, ...gaps].join("; ");
-  const scope = `in ${comparedFigures}, over ${extent}. Messages and snapshots were not counted`;
+  const scope = `in ${comparedFigures}, over ${extent}. Other messages were not counted`;
   if (gain === undefined) return { status: "no worse", text: scope };
   return { status: "better", text: `${describeMeans(gain)}. No worse ${scope}` };
 }
@@ -76,7 +82,7 @@ function describeGaps({ untriedCases, undecidedCases }: Comparison): string[] {
 export const describeDifference = (difference: Difference, basis = ""): string =>
   `if ${difference.description}, ${describeFigures(difference)} (${basis}${difference.members} members)`;
 
-const subjects: Record<Exclude<Measure, "elections" | "failedTransfers">, string> = {
+const subjects: Record<Exclude<Measure, "elections" | "failedTransfers" | "snapshots">, string> = {
   read: "a read",
   write: "a write",
   laterRead: "a later read",
@@ -88,12 +94,14 @@ export function describeFigures({ measure, changed, base }: Difference): string 
   if (measure === "failedTransfers")
     return `${Math.round(100 * changed.mean)} % of transfers fail instead of ${Math.round(100 * base.mean)} %`;
   // Rounding must not make the two figures look equal.
-  const unit = measure === "elections" ? 1 : 1000;
+  const unit = isTime(measure) ? 1000 : 1;
   const digits = Math.max(1, Math.ceil(-Math.log10(Math.abs(changed.mean - base.mean) / unit / 2)));
   const [mine, its] = [changed, base].map(({ mean, givenUp }) => {
     const number = Number((mean / unit).toFixed(Math.min(digits, 4)));
     return `${givenUp > 0 ? "at least " : ""}${number}`;
   });
+  if (measure === "snapshots")
+    return `${mine === "1" ? "1 snapshot is" : `${mine} snapshots are`} sent instead of ${its}`;
   if (measure !== "elections") return `${subjects[measure]} takes ${mine} s instead of ${its} s`;
   return `${mine === "1" ? "there is 1 election" : `there are ${mine} elections`} instead of ${its}`;
 }

@@ -194,6 +194,7 @@ function bringBack(cluster: TimedCluster, follower: NodeId, followerReturn: Foll
     for (const { id } of cluster.listLeaders()) cluster.step(id, "propose", { kind: "propose" });
     cluster.wait(pause);
   }
+  if (followerReturn.compacts) for (const { id } of cluster.listLeaders()) cluster.compact(id);
   cluster.reconnect();
   if (followerReturn.restarts) cluster.restart([follower]);
 }

@@ -39,9 +39,10 @@ const returns = [
   { kind: "crash",   ...shortAbsence, restarts: true,  text: "quickly restarts after a write" },
   { kind: "isolate", ...longAbsence,  restarts: false, text: "returns after two writes" },
   { kind: "isolate", ...longAbsence,  restarts: true,  text: "returns with a restart after two writes" },
+  { kind: "crash",   ...longAbsence,  restarts: true,  text: "restarts after two writes and a compaction", compacts: true },
 ] as const;
 
-export type FollowerReturn = (typeof returns)[number];
+export type FollowerReturn = (typeof returns)[number] & { readonly compacts?: true };
 
 /** The cluster of a case. If it has more members than voters, the last role is outside until it is added. */
 export interface Shape {
@@ -73,6 +74,9 @@ export function listCases(shape: Shape, setup: ModelSetup): BenchmarkCase[] {
       const roleLists = peer === undefined ? either : [...links, [1, 0]];
       return create(["input"], roleLists).map((benchmarkCase) => ({ ...benchmarkCase, input }));
     });
+  const possibleReturns = returns.filter(
+    ({ compacts }: FollowerReturn) => !compacts || supports(rules, "snapshots"),
+  );
   return [
     ...create(["crash", "restart", "isolate"], either),
     ...create(["transfer"], [[1]]),
@@ -80,7 +84,7 @@ export function listCases(shape: Shape, setup: ModelSetup): BenchmarkCase[] {
     ...create(["compact"], supports(rules, "snapshots") ? [[]] : []),
     ...create(["cut"], links),
     ...create(["remove"], modelsMembership(setup.variant) ? either : []),
-    ...returns.map((followerReturn) => ({
+    ...possibleReturns.map((followerReturn) => ({
       shape,
       kind: followerReturn.kind,
       roles: [1],

@@ -16,10 +16,11 @@ import {
  * - "laterRead", "laterWrite": the same for a client that comes once the cluster is calm again;
  * - "catchUp": the time after the last event in which some member lacks a leader or its committed log;
  * - "elections": the leaders that are elected, apart from the targets of transfers;
- * - "failedTransfers": 1 if the target of a transfer is not elected within an election timeout, and else 0.
+ * - "failedTransfers": 1 if the target of a transfer is not elected within an election timeout, and else 0;
+ * - "snapshots": the snapshots that are sent.
  */
 const timeMeasures = ["write", "read", "catchUp", "laterWrite", "laterRead"] as const;
-export const measures = [...timeMeasures, "elections", "failedTransfers"] as const;
+export const measures = [...timeMeasures, "elections", "failedTransfers", "snapshots"] as const;
 export type Measure = (typeof measures)[number];
 
 export const isTime = (measure: Measure): boolean => timeMeasures.some((each) => each === measure);
@@ -52,7 +53,7 @@ export const comparisonSchema = strictObject({
   /** The cases that were left when the steps ran out: never run, or not often enough. */
   untriedCases: countSchema,
   undecidedCases: countSchema,
-  /** The largest comes first. An election or a failed transfer counts as much as an election timeout. */
+  /** The largest comes first. An election, a failed transfer or a snapshot counts as much as an election timeout. */
   differences: Type.Array(differenceSchema),
   /** In the trace of the largest loss, the number of the step at which the case begins. */
   firstStep: Type.Optional(countSchema),

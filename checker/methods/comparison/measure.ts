@@ -59,6 +59,7 @@ export function measure(cluster: TimedCluster, target: NodeId | null): Outcome {
     catchUp: { value: laggingTicks / electionTick, cluster },
     elections: { value: cluster.elections.length - Number(isHandedOver), cluster },
     failedTransfers: { value: Number(target !== null && !isHandedOver), cluster },
+    snapshots: { value: cluster.sentSnapshots, cluster },
   };
 }
 

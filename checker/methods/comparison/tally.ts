@@ -22,9 +22,10 @@ export interface Pair {
 export function subtract({ changed, base }: Pair, measure: Measure): number {
   const difference = changed[measure] - base[measure];
   const contradicts = (other: Measure) => difference * (changed[other] - base[other]) < 0;
-  // A leader that never hands over serves without a pause, and a cluster that is stuck has few elections.
-  if (contradicts("failedTransfers") || (measure === "elections" && contradicts("catchUp")))
-    return 0;
+  // A leader that never hands over serves without a pause, and a cluster that is stuck has few elections
+  // and snapshots.
+  const isEffort = measure === "elections" || measure === "snapshots";
+  if (contradicts("failedTransfers") || (isEffort && contradicts("catchUp"))) return 0;
   return difference;
 }
 

@@ -68,6 +68,8 @@ export class TimedCluster {
   /** The two ends of a link that is cut, or nobody. */
   cutLink: readonly NodeId[] = [];
   elections: readonly { readonly at: number; readonly winner: NodeId }[] = [];
+  /** Like the elections, they are counted from `setClock` on. */
+  sentSnapshots = 0;
   /** If this is set, it gets each step in the terms of the exact model. */
   recorded: (StepToFollow & { readonly cutTo?: NodeId })[] | null = null;
   onStep: ((result: RaftStepResult) => void) | null = null;
@@ -88,6 +90,7 @@ export class TimedCluster {
     copy.isolated = this.isolated;
     copy.cutLink = this.cutLink;
     copy.elections = this.elections;
+    copy.sentSnapshots = this.sentSnapshots;
     copy.recorded = this.recorded?.slice() ?? null;
     copy.#agenda = this.#agenda.slice();
     return copy;
@@ -103,6 +106,7 @@ export class TimedCluster {
     this.#agenda = this.#agenda.map((each) => ({ ...each, at: each.at - this.now + now }));
     this.now = now;
     this.elections = [];
+    this.sentSnapshots = 0;
   }
 
   /** The running members that believe that they lead, and that a client can reach. */
@@ -142,6 +146,7 @@ export class TimedCluster {
     this.nodes[member - 1] = result.node;
     for (const message of result.sent) {
       this.#sentSinceTick += 1;
+      if (message.type === "MsgSnap") this.sentSnapshots += 1;
       if (!this.areLinked(member, message.to) || this.#sentSinceTick > maxMessagesBetweenTicks)
         continue;
       const at = this.now + latency * (0.5 + this.random(member, message.to));

@@ -2,7 +2,7 @@
 // A leader whose whole log is compacted tells every follower to install a snapshot, with each heartbeat, even if
 // the follower has everything. That goes on until the next write.
 // Expected: FAIL, because a quiet, healthy cluster sends snapshots forever.
-// A plain check passes it, because that breaks no property, and the comparison with its base counts no snapshots.
+// A plain check passes it, because that breaks no property. The comparison with its base says that it is worse.
 import { send } from "quorate";
 
 export const variant = {

@@ -52,6 +52,7 @@ test.for([
   ["a later write takes 2.44 s instead of 2.38 s", differ("laterWrite", 2440, 2380)],
   ["there are 1.02 elections instead of 1", differ("elections", 1.023, 1)],
   ["there is 1 election instead of 0", differ("elections", 1, 0)],
+  ["23 snapshots are sent instead of 0", differ("snapshots", 23, 0)],
   ["100 % of transfers fail instead of 0 %", differ("failedTransfers", 1, 0)],
 ] as const)("%s", ([text, difference]) => {
   expect(describeFigures(difference)).toBe(text);
@@ -63,11 +64,11 @@ test.for([
     compared([gain, loss, smallLoss]),
   ],
   [
-    "better | if case of read, a read takes 0.2 s instead of 2.1 s (simulated means, a latency of 100 ms, 3 members). No worse in waiting times, elections or failed transfers, over 72 simulated cases with 2 or 3 members. Messages and snapshots were not counted",
+    "better | if case of read, a read takes 0.2 s instead of 2.1 s (simulated means, a latency of 100 ms, 3 members). No worse in waiting times, elections, failed transfers or snapshots, over 72 simulated cases with 2 or 3 members. Other messages were not counted",
     compared([gain]),
   ],
   [
-    "no worse | in waiting times, elections or failed transfers, over 72 simulated cases with 2 or 3 members; 7 undecided, which a higher --effort may decide. Messages and snapshots were not counted",
+    "no worse | in waiting times, elections, failed transfers or snapshots, over 72 simulated cases with 2 or 3 members; 7 undecided, which a higher --effort may decide. Other messages were not counted",
     compared([], 7),
   ],
 ] as const)("the line says %s", ([expected, result]) => {

@@ -136,14 +136,13 @@ function countSnapshots(variant: string): number {
   return snapshots;
 }
 
-extendedTest("a flood of snapshots is no worse only in what was compared", async () => {
+extendedTest("a flood of snapshots is worse", async () => {
   const variant = findCase("ratis-1305");
   expect(countSnapshots("etcd-3.6")).toBe(0);
   expect(countSnapshots(variant)).toBeGreaterThan(20);
 
   const screen = formatScreen(await ask(variant, { members: 3, properties: ["BaseComparison"] }));
-  expect(screen).toContain("no worse in waiting times, elections or failed transfers");
-  expect(screen).toContain("snapshots were not counted");
+  expect(screen).toMatch(/is worse than .* snapshots are sent instead of/s);
 });
 
 // Lucky timeouts

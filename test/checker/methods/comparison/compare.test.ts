@@ -63,8 +63,8 @@ test("a case is one event or a follower that returns, and has a text of its own"
   const cases = listCasesOf(define({ inputs: { nudge: { peer: "any" } } }), 3);
   const texts = cases.map(describeCase);
 
-  expect(new Set(texts).size).toBe(21);
-  expect(texts).toHaveLength(21);
+  expect(new Set(texts).size).toBe(22);
+  expect(texts).toHaveLength(22);
   expect(texts).toContain("the leader is cut off");
   expect(texts).toContain("a follower is cut off and returns after two writes");
   expect(texts).toContain("a follower gets the input nudge about the leader");
@@ -96,7 +96,7 @@ extendedTest.for([3, 2])("the model repeats every case of %i voters", (count, co
 /** Returns 100 pairs, of which the first `count` have these figures for the change. */
 function createPairs(count: number, figures: Partial<Pair["changed"]>): Pair[] {
   const times = { read: 1, write: 1, laterRead: 1, laterWrite: 1, catchUp: 1 };
-  const base = { ...times, elections: 1, failedTransfers: 0 };
+  const base = { ...times, elections: 1, failedTransfers: 0, snapshots: 0 };
   return range(100).map((number) => ({
     number,
     base,
