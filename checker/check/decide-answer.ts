@@ -105,7 +105,11 @@ export const subsumesFallbacks = (ofProof: readonly Result[]): boolean =>
 
 // The known bugs of a release
 
-const wholeCheck = { kind: "wholeCheck", id: "whole-check", where: "in the whole check" } as const;
+export const wholeCheck = {
+  kind: "wholeCheck",
+  id: "whole-check",
+  where: "in the whole check",
+} as const;
 
 /**
  * Keeps a release from passing a suite that has merely missed one of its known bugs, as can happen with more

@@ -78,6 +78,10 @@ const timeoutFields = ["electionTimeout", "electionTick"];
 export const findMemberWithTimeout = (item: string, scenario: Scenario): number | undefined =>
   parseItem(item, scenario).find(({ field }) => field === "electionTick")?.member;
 
+/** Returns the name of the field or rule that an item of `--set` changes. */
+export const findFieldOfItem = (item: string, scenario: Scenario): string =>
+  splitItem(item, scenario).field;
+
 /** Returns one change for each member that an item concerns. */
 function parseItem(item: string, scenario: Scenario): Change[] {
   const where = `--set ${item}`;

@@ -91,7 +91,7 @@ test.for<[string, Result[], CheckOptions?]>([
     { scenario: "partition" },
   ],
   [
-    "mine: no violation found in the scenario rejoin with members=5.",
+    "mine: no violation found in the scenario rejoin with members=5. Only a part of the change was tested.",
     [safe, moveTo("wholeCheck", notChecked("CodeCoverage", "line 7 never ran"))],
     { members: 5 },
   ],

@@ -1,0 +1,116 @@
+/**
+ * Finds the rules that cannot take effect in a scenario, because it lacks what they are about. For example,
+ * `fsync: "never"` matters only in a power loss. A PASS in rejoin would seem to clear it, although none was tried.
+ *
+ * Each test errs on the side of the scenario: a rule that it lets through may still make no difference there.
+ */
+
+import { listMemberSpecs } from "#model/cluster/scenarios/initial-state.ts";
+import {
+  hasPowerLosses,
+  scenarioHasMembershipChanges,
+} from "#model/cluster/scenarios/scenarios.ts";
+import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
+import { findModule } from "#model/cluster/variants/variant-modules.ts";
+import type { VersionRules } from "#model/raft/rules.ts";
+
+/** What a rule is about. */
+export interface Occasion {
+  /** Completes "it has no effect without …". */
+  readonly noun: string;
+  /** The options of a check that has it. */
+  readonly options: string;
+  readonly mayOccur: (setup: ModelSetup) => boolean;
+}
+
+const powerLoss: Occasion = {
+  noun: "a power loss",
+  options: "--scenario power-loss",
+  mayOccur: ({ scenario }) => hasPowerLosses(scenario),
+};
+
+const read: Occasion = {
+  noun: "a read",
+  options: "--scenario reads",
+  mayOccur: ({ scenario }) => Boolean(scenario.budgets.reads),
+};
+
+const membershipChange: Occasion = {
+  noun: "a membership change",
+  options: "--scenario competing-changes",
+  mayOccur: (setup) => scenarioHasMembershipChanges(setup.scenario) || mayProposeChanges(setup),
+};
+
+const jointChange: Occasion = {
+  noun: "a joint change",
+  options: "--scenario competing-changes",
+  mayOccur(setup) {
+    const { budgets, steps = [], cluster = [] } = setup.scenario;
+    const logged = cluster.flatMap(({ log }) => log.flatMap(({ change }) => change ?? []));
+    // To demote a voter needs the rule too, so only the steps of a plain replacement are sure not to.
+    const hasOwnChange = [...steps, ...logged].some((change) => typeof change === "object");
+    return hasOwnChange || Boolean(budgets.reconfigurations) || mayProposeChanges(setup);
+  },
+};
+
+const snapshot: Occasion = {
+  noun: "a snapshot",
+  options: "--scenario rejoin-far-behind",
+  mayOccur(setup) {
+    const members = listSpecs(setup);
+    const lowestCommit = Math.min(...members.map(({ commit }) => commit));
+    const hasCompacted = members.some(({ compacted = 0 }) => compacted > lowestCommit);
+    return hasCompacted || Boolean(setup.scenario.budgets.compactions);
+  },
+};
+
+const transfer: Occasion = {
+  noun: "a transfer",
+  options: "--scenario partition --set transfers=1",
+  // A module may hand over by itself.
+  mayOccur: ({ variant, scenario }) =>
+    Boolean(scenario.budgets.transfers) || variant.rules.module !== undefined,
+};
+
+const restart: Occasion = {
+  noun: "a restart",
+  options: "--scenario rejoin",
+  // A member that is added starts once, which needs no budget.
+  mayOccur: (setup) =>
+    setup.scenario.budgets.restarts > 0 ||
+    listSpecs(setup).some(({ condition }) => condition === "restarted") ||
+    scenarioHasMembershipChanges(setup.scenario),
+};
+
+/** The other rules are about elections and replication, which every scenario can have. */
+const occasionByRule: Partial<Record<keyof VersionRules, Occasion>> = {
+  fsync: powerLoss,
+  readOnly: read,
+  earlyRead: read,
+  heartbeatContext: read,
+  repeatedRead: read,
+  nonMemberRead: read,
+  changeCounts: membershipChange,
+  firstChange: membershipChange,
+  demotedTransferee: membershipChange,
+  jointChanges: jointChange,
+  snapshotStarts: snapshot,
+  snapshotEnds: snapshot,
+  timeoutNow: transfer,
+  restartTicks: restart,
+};
+
+/** Returns what a rule is about if none of some models has that, and otherwise undefined. */
+export function findMissingOccasion(
+  rule: string,
+  setups: readonly ModelSetup[],
+): Occasion | undefined {
+  const occasion = occasionByRule[rule as keyof VersionRules];
+  return occasion && !setups.some(occasion.mayOccur) ? occasion : undefined;
+}
+
+const listSpecs = (setup: ModelSetup) => listMemberSpecs(resolveSetupRules(setup), setup.scenario);
+
+/** A module's own input may lead it to propose one. */
+const mayProposeChanges = ({ variant }: ModelSetup): boolean =>
+  findModule(variant.rules)?.inputs !== undefined;
