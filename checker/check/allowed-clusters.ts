@@ -11,7 +11,7 @@ import { attempt, intersection, range, union } from "es-toolkit";
 import { findLoadedModule } from "#checker/core/variant-steps/loaded-module.ts";
 import { Random } from "#checker/methods/random.ts";
 import { drawStart } from "#checker/methods/sampling/starts.ts";
-import { buildModel } from "#checker/options/setup.ts";
+import { buildModel, rearrangedSuffix } from "#checker/options/setup.ts";
 import { isStartAllowed } from "#checker/variants/declarations/design.ts";
 import {
   initialStatesByScenario,
@@ -61,6 +61,12 @@ export function selectAllowedSetup(
   return build(sizes[0]!);
 }
 
+/** Rearranges a scenario as the suite does, if the user has named it as a screen does, as in "rejoin-rearranged". */
+export function selectArrangement(setup: ModelSetup, named: unknown): ModelSetup {
+  if (typeof named !== "string" || !named.endsWith(rearrangedSuffix)) return setup;
+  return listArrangements(setup).find(isAllowed) ?? setup;
+}
+
 /** Returns the state of each member of a scenario. */
 export function listMemberStates(setup: ModelSetup): readonly InitialMemberSpec[] {
   const { cluster, start, term } = setup.scenario;
@@ -85,7 +91,7 @@ function listArrangements(setup: ModelSetup): ModelSetup[] {
         return { ...state, name: member.name, vote: move(state.vote), lead: move(state.lead) };
       });
       const description = `As in ${name}, but the members have other roles, which the module allows.`;
-      const scenario = { ...setup.scenario, name: `${name}-rearranged`, description, cluster };
+      const scenario = { ...setup.scenario, name: name + rearrangedSuffix, description, cluster };
       return { ...setup, scenario };
     }),
   );

@@ -19,7 +19,7 @@ import {
 import type { MethodKind } from "#checker/core/findings/search-statistics.ts";
 import { findPremise, isRefutedBy } from "#checker/core/properties/implications.ts";
 import { toPlainLine } from "#traces/util/format.ts";
-import { givesUpAfter, hasSkippedPremise, type Policy } from "./policy.ts";
+import { givesUpAfter, hasSkippedPremise, isTooLarge, type Policy } from "./policy.ts";
 import { formatLocations, type Decision, type Statement } from "./result.ts";
 import type { Task } from "./task.ts";
 
@@ -126,6 +126,8 @@ export function decideVerdict(
       // A design may have no transfers.
       if (finding.property.kind === "transfer" && !task.mustDecide)
         return { verdict: "not checked", reason: "the leader accepts no transfer" };
+      // The suite also reads from a sole voter, whose reads can be stale without any other member's term.
+      if (finding.vacuity === "noRelevantRead" && !task.mustDecide) return { verdict: "holds" };
       // If no execution on any network exercises an invariant, the variant never does what that is about.
       const verdict = finding.vacuity === "onAnyNetwork" ? "unknown" : "vacuous";
       return { verdict, reason: vacuityDescriptions[finding.vacuity] };
@@ -147,7 +149,7 @@ export function decideVerdict(
 
 const afterGivingUp: Decision = {
   verdict: "none found",
-  reason: "it is too large for a quick check",
+  reason: "it is too large, so a shorter lag is searched",
 };
 
 /** Decides about a search that has done what it could, without covering its scope. */
@@ -157,7 +159,8 @@ function decideIncomplete(task: Task, { reasons }: Undecided, run: MethodRun): D
   if (gap !== undefined) return { verdict: "unknown", reason };
   // Renumbering forgets the length of a long lag, so it cannot follow a leader that crosses it entry by entry.
   // Unlike a size, that ends no task early, because a later method may still decide.
-  if (task.givesUpAtSize && reasons.some(({ kind }) => kind === "largeGap")) return afterGivingUp;
+  const isLagTooLong = reasons.some((each) => each.kind === "largeGap" || isTooLarge(each));
+  if (task.givesUpAtSize && isLagTooLong) return afterGivingUp;
   if (task.mustDecide) {
     const cause = run.stopReason === "states" && { cause: run.stopReason };
     return { verdict: "unknown", reason, ...cause };

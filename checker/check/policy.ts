@@ -28,8 +28,11 @@ export interface Policy {
   readonly onlyRefutes?: true;
   /** Makes it a *fallback*, which is left out if the proof with this id succeeds. That must precede it. */
   readonly unlessProved?: string;
-  /** If an exhaustive search is too large, it gives up even if it must decide, and tries no slower method. */
-  readonly givesUpAtSize?: true;
+  /**
+   * If an exhaustive search is too large, it gives up even if it must decide: "atOnce", or else "atLast", once
+   * the slower methods have failed too.
+   */
+  readonly givesUpAtSize?: "atOnce" | "atLast";
   /** It takes the place of such a task for the same properties, and runs only if that has given up. */
   readonly ifTooLarge?: true;
   /** It is a proof that was not asked for, and runs only to subsume its fallbacks. Its results are dropped. */
@@ -54,12 +57,13 @@ export const policies = {
 
 /** Tests whether a task gives up after a run. If the run has raised a suspicion, a later method may confirm it. */
 export function givesUpAfter(policy: Policy, { kind, findings }: MethodRun): boolean {
-  if (!policy.givesUpAtSize || kind !== "exhaustive" || findings.some(isSuspected)) return false;
+  if (policy.givesUpAtSize !== "atOnce" || kind !== "exhaustive") return false;
+  if (findings.some(isSuspected)) return false;
   return findings.flatMap(listReasons).some(isTooLarge);
 }
 
 /** A long lag shows as too many states, or as too many appends in one channel. */
-const isTooLarge = (reason: Reason): boolean =>
+export const isTooLarge = (reason: Reason): boolean =>
   reason.kind === "capacity" || (reason.kind === "searchStopped" && reason.limit === "states");
 
 /** Tests whether the result of an earlier task makes a task pointless. */

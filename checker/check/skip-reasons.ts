@@ -43,7 +43,9 @@ export function findSkipReason(
   const undecidable = scope.kind === "scenario" ? explainUndecidable(setup, property) : null;
   if (undecidable !== null) return { kind: "undecidable", reason: undecidable };
 
-  const conflict = findTimingConflict(setup, property.name);
+  // A module promises its own invariants only within its `timing`, so the suite asks no more of a user's.
+  const isTimed = property.kind === "user" && search.name.kind !== "scenario";
+  const conflict = findTimingConflict(setup, property.name, isTimed);
   return conflict === null ? undefined : { kind: "notPromised", reason: conflict };
 }
 

@@ -16,6 +16,7 @@ export type AnyScope =
   | AnyNetworkScope
   | LatencyScope
   | SampleScope
+  | CatchUpScope
   | StartsScope
   | TraceScope;
 
@@ -92,6 +93,14 @@ export interface SampleScope extends Sampling {
   readonly sizes: readonly number[];
   /** Whether the faults stop, and the cluster then tries to recover. */
   readonly stopsFaults?: true;
+}
+
+/**
+ * One execution without faults of the problem's `setup`, until its shortest log has caught up. A counterexample
+ * may get the shortest of the `electionTicks`.
+ */
+export interface CatchUpScope extends Pick<Sampling, "seed" | "electionTicks"> {
+  readonly kind: "catchUp";
 }
 
 /** All executions without faults from some generated initial states, with the timing of `setup`. */

@@ -171,7 +171,7 @@ function describeHalfway(results: Results, row: Row): Paragraph[] {
   const select = (...ids: string[]) => results.filter((each) => isFrom(each, ...ids));
   const healthy = select(rolloutIds.anyMixture);
   const withDefaultTimeout = select(rolloutIds.defaultTimeout);
-  const writes = select(rolloutIds.firstWrite, rolloutIds.anyWrite);
+  const writes = select(rolloutIds.pairWrite, rolloutIds.firstWrite, rolloutIds.anyWrite);
   const [recovery, livelocks] = partition(
     results.filter(({ search }) => search.kind !== "oneUpgrade"),
     ({ property }) => ["EventuallyRecovers", "StableLeaderReachable"].includes(property),
@@ -249,6 +249,8 @@ function describeWrites(searched: Results): string {
   const isWide = (each: Result) => isFrom(each, rolloutIds.anyWrite);
   if (finished.some(isWide))
     return `${search} found no write that a healthy mixture fails to commit.`;
+  if (finished.every((each) => isFrom(each, rolloutIds.pairWrite)))
+    return `${search} found no write that a healthy mixture of two members fails to commit. The search with more members did not finish.`;
   const rest = searched.some(isWide) ? " The search with more new members did not finish." : "";
   return `${search} found no write that a healthy mixture with one new member fails to commit.${rest}`;
 }

@@ -97,7 +97,8 @@ export function joinVariants(
 
   return {
     ...joinDeclarations(ends.old.module, ends.new.module),
-    versions: { old: from.rules, new: to.rules },
+    // Rules that come from another thread have lost their code.
+    versions: { old: resolveModule(from.rules), new: resolveModule(to.rules) },
     own,
     steps: { checked, unchecked, base },
     branches,

@@ -19,7 +19,7 @@ import {
 import { versionOf } from "#model/cluster/variants/upgrades.ts";
 import { lastIndex, lastTerm } from "#model/raft/log.ts";
 
-const { byOperator, stopsLeader, earlyTimeout, resignation, stepDown } = edgeLabelFlags;
+const { byOperator, stopsLeader, earlyTimeout, resignation, stepDown, tickOfPair } = edgeLabelFlags;
 
 /**
  * Lets a cluster's crashes and transfers occur only when a rolling restart would cause them.
@@ -30,9 +30,14 @@ const { byOperator, stopsLeader, earlyTimeout, resignation, stepDown } = edgeLab
  */
 export function withRollingRestart(
   cluster: ClusterTransitionSystem,
-  { upgrades, budgets }: Scenario,
+  { upgrades, budgets, members: size }: Scenario,
 ): ClusterTransitionSystem {
+  const isPair = size === 2;
+
   function findExcludedLabels({ localStates: members, shared }: ClusterState): number {
+    // A pair has no quorum while one member is down, so it is searched only with restarts that take no time.
+    if (isPair && members.some(({ up }) => !up)) return byOperator | tickOfPair;
+
     const awaitsTransfer = Boolean(shared.remainingBudget.transfers);
     if (budgets.transfers && !awaitsTransfer) return byOperator;
 
@@ -59,7 +64,8 @@ export function withRollingRestart(
   }
 
   const labeled = mapTransitions(cluster, (transition, member) => {
-    const edgeLabels = transition.edgeLabels | labelAction(transition.action, member);
+    const ofPair = isPair && transition.kind === "tick" ? tickOfPair : 0;
+    const edgeLabels = transition.edgeLabels | labelAction(transition.action, member) | ofPair;
     // All members of a healthy mixture run, so its leader has no reason to resign. That is a step-down too.
     if (budgets.transfers && edgeLabels & resignation)
       return { ...extendEffect(transition, { stepDowns: 1 }), edgeLabels: edgeLabels | stepDown };

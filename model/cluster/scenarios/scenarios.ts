@@ -105,6 +105,7 @@ export interface Scenario {
 
 export const scenarioNames = [
   "rejoin",
+  "rejoin-2-behind",
   "rejoin-far-behind",
   "partition",
   "leader-crash",
@@ -151,6 +152,12 @@ export const builtInScenarios: readonly Scenario[] = [
   defineScenario("rejoin", {
     description:
       "A follower (mn-1) has just rebooted and rejoins with a stale log and a higher term (etcd#9464).",
+    budgets: zeroFaultBudgets,
+    targets: everyMember,
+  }),
+  defineScenario("rejoin-2-behind", {
+    description:
+      "As in rejoin, but to keep the search small, the follower is only 2 entries behind.",
     budgets: zeroFaultBudgets,
     targets: everyMember,
   }),
@@ -268,7 +275,7 @@ export const builtInScenarios: readonly Scenario[] = [
  * than 1.1.0 are not reserved, because existing files may have them.
  */
 export const findReservedScenario = (name: string): Scenario | undefined =>
-  name === "leader-down" || name === "leader-stalls"
+  ["leader-down", "leader-stalls", "rejoin-2-behind"].includes(name)
     ? undefined
     : builtInScenarios.find((scenario) => scenario.name === name);
 
@@ -382,6 +389,10 @@ export const initialStatesByScenario: Readonly<Record<ScenarioName, InitialState
     ...defaultLimits,
     member: (id, term, rules) => rejoinMember(id, term, rules, staleIndex),
   },
+  "rejoin-2-behind": {
+    ...defaultLimits,
+    member: (id, term, rules) => rejoinMember(id, term, rules, staleIndex, freshIndex - 2),
+  },
   // Of two members, the leader cannot commit, and thus compact, entries that the other lacks.
   "rejoin-far-behind": {
     ...defaultLimits,
@@ -439,20 +450,21 @@ function healthyMember(id: NodeId, term: number, { members }: ClusterMembers): M
 
 /**
  * Describes a member of the rejoin scenario. The rejoining member has campaigned alone and has just
- * restarted. The others have compacted their logs up to `compacted`.
+ * restarted, with a log that ends at `last`. The others have compacted their logs up to `compacted`.
  */
 function rejoinMember(
   id: NodeId,
   term: number,
   settings: ClusterMembers,
   compacted: number,
+  last = staleIndex,
 ): MemberSpec {
   const healthy = healthyMember(id, term, settings);
   // Of two members, the leader cannot have committed what the other lacks.
-  const commit = settings.members.length === 2 ? staleIndex : freshIndex;
+  const commit = settings.members.length === 2 ? last : freshIndex;
   if (id !== rejoinerId) return { ...healthy, commit, compacted };
-  const log = [{ term, last: staleIndex }];
-  return { ...healthy, condition: "restarted", term: term + 1, vote: id, commit: staleIndex, log };
+  const log = [{ term, last }];
+  return { ...healthy, condition: "restarted", term: term + 1, vote: id, commit: last, log };
 }
 
 function replacementMember(

@@ -13,17 +13,19 @@ import type { VersionRules } from "#model/raft/rules.ts";
 
 export const findDeclaredTiming = (rules: VersionRules) => findModule(rules)?.timing;
 
-/** Tests whether a variant promises a property only within its `timing`. */
-const assumesTiming = (rules: VersionRules, property: string): boolean =>
-  findDeclaredTiming(rules)?.properties.includes(property) === true;
-
-/** Says how a model exceeds the bounds that a property assumes, or returns null if it does not. */
+/**
+ * Says how a model exceeds the bounds that a property assumes, or returns null if it does not.
+ *
+ * @param isTimed - Whether the property assumes them even if it is not the module's own.
+ */
 export function findTimingConflict(
   { variant, scenario, searchConfig: { network } }: ModelSetup,
   property: string,
+  isTimed = false,
 ): string | null {
-  if (!assumesTiming(variant.rules, property)) return null;
-  const { skew, delay = Infinity } = findDeclaredTiming(variant.rules)!;
+  const timing = findDeclaredTiming(variant.rules);
+  if (timing === undefined || !(isTimed || timing.properties.includes(property))) return null;
+  const { skew, delay = Infinity } = timing;
   const start = `${variant.name} claims ${property} only with`;
   if (network.skew === "async" || network.skew > skew)
     return `${start} timing.skew ${skew}, but the skew is ${network.skew}`;

@@ -270,10 +270,12 @@ test.for([
   ["RecoveryTime", "simulation"],
 ] as const)("if %s is named, it keeps its searches, and must be decided in %s", ([name, id]) => {
   const plan = planFor(change, { properties: [name] });
-  const usual = planFor(change).tasks.filter(({ properties }) => properties.includes(name));
-  const reported = plan.tasks.filter(({ onlySubsumes }) => !onlySubsumes);
+  const usual = planFor(change).tasks.filter(
+    ({ properties, ifTooLarge }) => properties.includes(name) && !ifTooLarge,
+  );
+  const reported = plan.tasks.filter((task) => !task.onlySubsumes && !task.ifTooLarge);
   expect(listNames(reported)).toEqual([name]);
-  expect(listIds(listAsked(plan))).toEqual([id]);
+  expect(listIds(listAsked({ ...plan, tasks: reported }))).toEqual([id]);
   expect(reported.map(({ search }) => search.id)).toEqual(uniq([id, ...listIds(usual)]));
 });
 
@@ -293,7 +295,7 @@ test("an effort repeats each sample under a new name and seed, and raises every 
   const readSize = ({ scope, maxStates }: Task) =>
     scope.kind === "anyNetwork" ? scope.maxProofStates : maxStates;
   for (const [i, task] of usual.entries()) {
-    if (isSample(task)) expect(tasks[i]).toEqual(task);
+    if (isSample(task) || task.scope.kind === "catchUp") expect(tasks[i]).toEqual(task);
     else if (task.scope.kind === "againstBase")
       expect(tasks[i]!.scope).toMatchObject({ effort: 3 });
     else expect(readSize(tasks[i]!), task.search.id).toBe(3 * (readSize(task) ?? 1));

@@ -4,6 +4,7 @@ import { compact } from "es-toolkit";
 import { expect, test } from "vitest";
 
 import type { ScenarioFile } from "#checker/api.ts";
+import { listMemberStates } from "#checker/check/allowed-clusters.ts";
 import type { CheckOptions } from "#checker/check/check-options.ts";
 import * as faults from "#checker/check/everyday-faults.ts";
 import { createQuestion } from "#checker/check/question.ts";
@@ -297,7 +298,7 @@ test("a sample records its counterexample from an empty cluster, without reducti
 });
 
 test("in the short rejoin, only the restarted follower lacks two entries", () => {
-  const cluster = findFirst([searches.shortRejoin]).setup.scenario.cluster!;
+  const cluster = listMemberStates(findFirst([searches.shortRejoin]).setup);
   const newest = cluster[0]!.commit;
   expect(cluster).toMatchObject(
     [newest, newest - 2, newest].map((last) => ({ commit: last, log: [{ last }] })),

@@ -33,11 +33,12 @@ function describeTask(task: Task): string {
   );
   const size = JSON.stringify({ ...scope, maxStates }).replaceAll('"', "");
   const condition = task.unlessProved ? `[unless ${task.unlessProved}] ` : "";
+  const fallback = task.ifTooLarge ? "[if too large] " : "";
   const methods =
     scope.kind === "againstBase"
       ? "none"
       : selectMethods(toProblem(task)).map(nameMethod).join(" → ");
-  return `${condition}${search.id} of ${setup.variant.name}, ${namePolicy(task)}: ${names.join(", ")}\n  ${bounds}\n  ${size}\n  methods: ${methods}\n`;
+  return `${condition}${fallback}${search.id} of ${setup.variant.name}, ${namePolicy(task)}: ${names.join(", ")}\n  ${bounds}\n  ${size}\n  methods: ${methods}\n`;
 }
 
 const claim = { name: "Claim", description: "", checkState: () => null };
@@ -49,22 +50,26 @@ const design = defineModule({
 
 /** Undoes the one way in which a quick check is not the beginning of the full one. */
 const withWholeRejoin = (tasks: readonly Task[]): Task[] =>
-  tasks
-    .filter(({ ifTooLarge }) => !ifTooLarge)
-    .map((task) => (task.givesUpAtSize ? { ...task, maxStates: 1_000_000 } : task));
+  tasks.map((task) => (task.givesUpAtSize ? { ...task, maxStates: 1_000_000 } : task));
 
-test("only a quick check may give up rejoin, and it then asks the same with a short lag", () => {
-  expect(planFor(design).tasks.filter((task) => task.givesUpAtSize ?? task.ifTooLarge)).toEqual([]);
-
-  const { tasks } = planFor(design, { quick: true });
-  const long = tasks.filter(({ givesUpAtSize }) => givesUpAtSize);
-  const short = tasks.filter(({ ifTooLarge }) => ifTooLarge);
-  expect(long.map(({ search }) => search.id)).toEqual(["rejoin", "rejoin"]);
-  expect(short.map(({ properties }) => properties)).toEqual(
-    long.map(({ properties }) => properties),
-  );
-  for (const task of short) expect(task).toMatchObject({ mustDecide: true, maxStates: 1_000_000 });
-});
+test.for([
+  [{ quick: true }, "atOnce"],
+  [{}, "atLast"],
+  [{ members: 5 }, "atLast"],
+] as const)(
+  "with %j, rejoin gives up %s, and a short lag gets the same properties",
+  ([options, when]) => {
+    const { tasks } = planFor(design, options);
+    const long = tasks.filter(({ givesUpAtSize }) => givesUpAtSize === when);
+    const short = tasks.filter(({ ifTooLarge }) => ifTooLarge);
+    expect(long.map(({ search }) => search.id)).toEqual(["rejoin", "rejoin"]);
+    expect(short.map(({ properties }) => properties)).toEqual(
+      long.map(({ properties }) => properties),
+    );
+    for (const task of short)
+      expect(task).toMatchObject({ mustDecide: true, maxStates: 1_000_000 });
+  },
+);
 
 // A search that is lost or shrinks lets some bug pass, which only a run of the whole corpus would show.
 test.for([
@@ -93,7 +98,7 @@ test.for(["etcd-3.1.4", "etcd-3.3.14+prevote", "etcd-3.5.20"])(
   (release) => {
     const listIds = (variant: AnyVariant) =>
       planFor(variant, { properties: ["EventuallyStableLeader", "StepDowns:0"] })
-        .tasks.filter(({ search }) => search.aside !== "base")
+        .tasks.filter(({ search, ifTooLarge }) => search.aside !== "base" && !ifTooLarge)
         .map(({ search }) => search.id)
         .sort();
     expect(listIds(release)).toEqual(listIds(defineChange(release)));
@@ -196,6 +201,8 @@ test("without a timing, every sample tests a module's invariants, and those of s
   const plan = planFor(defineModule({ extends: "etcd-3.4", invariants: [claim] }));
   for (const { search, properties } of selectTasks(plan, "randomFaults").tasks) {
     expect(properties, search.id).toContain("Claim");
+    // Such a run has no clients.
+    if (search.id.startsWith("catch-up")) continue;
     expect(properties.includes("LinearizableReads"), search.id).toBe(
       properties.includes("NoPanic"),
     );

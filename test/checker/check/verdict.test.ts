@@ -297,12 +297,12 @@ const format = ({ verdict, cause }: Decision): string =>
   cause ? `${verdict} (${cause})` : verdict;
 const conclude = (given: Case): string => format(decide(given));
 
-test("only a quick check gives up on a lag that renumbering cannot follow", () => {
+test("only a search that a shorter lag can replace gives up on one that is too long", () => {
   const gap: Reason = { kind: "largeGap", hits: 1 };
-  const quick = { ...policies.main, givesUpAtSize: true } as const;
-  expect(conclude([quick, unknown("NoPanic", gap)])).toBe("none found");
-  expect(conclude([quick, unknown("NoPanic", gap, suspicion)])).toBe("unknown (suspicion)");
-  expect(conclude([quick, unknown("NoPanic", gap, omission)])).toBe("unknown");
+  const replaceable = { ...policies.main, givesUpAtSize: "atLast" } as const;
+  expect(conclude([replaceable, unknown("NoPanic", gap)])).toBe("none found");
+  expect(conclude([replaceable, unknown("NoPanic", gap, suspicion)])).toBe("unknown (suspicion)");
+  expect(conclude([replaceable, unknown("NoPanic", gap, omission)])).toBe("unknown");
   expect(conclude([policies.main, unknown("NoPanic", gap)])).toBe("unknown");
 });
 

@@ -169,8 +169,8 @@ async function detect(
  */
 function searchesAsFar(quick: Task, full: Task, states: number): boolean {
   if (!quick.givesUpAtSize) return isEqual(quick, full);
-  const { givesUpAtSize, maxStates, ...rest } = quick;
-  return isEqual({ ...rest, maxStates: full.maxStates }, full) && states <= maxStates!;
+  const { givesUpAtSize, maxStates } = full;
+  return isEqual({ ...quick, givesUpAtSize, maxStates }, full) && states <= quick.maxStates!;
 }
 
 /** The other tasks only compare a change with its base. */

@@ -7,6 +7,7 @@
 
 import type { RecoveryGoal } from "#checker/core/properties/recovery.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
+import { overrideSearchConfig } from "#model/cluster/config.ts";
 import { drawOpenTimeout, stopFaults, withoutFaults } from "#model/cluster/faults/stop-faults.ts";
 import type { ClusterStep, StepLister } from "#model/cluster/path.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
@@ -27,7 +28,11 @@ export function withStopOfFaults(
   timeouts: readonly number[],
 ): RecordableClusterModel {
   const setup = withoutFaults(faulty, goal.budgets ?? {});
-  const synchronous = createUnreducedStateMachine(createUnreducedCluster(setup));
+  // These steps are concrete, so a module that depends on the size of an index need not pass the audit.
+  const searchConfig = overrideSearchConfig(setup.searchConfig, { termNormalization: false });
+  const synchronous = createUnreducedStateMachine(
+    createUnreducedCluster({ ...setup, searchConfig }),
+  );
 
   // A state does not say to which part it belongs, so we remember those of the second.
   const statesAfterStop = new WeakSet<ClusterState>();

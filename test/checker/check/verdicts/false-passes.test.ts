@@ -1,0 +1,180 @@
+/** Tests the searches and refusals without which a broken variant would pass under default settings. */
+
+import { join } from "node:path";
+
+import { expect, test } from "vitest";
+
+import type { VariantFile } from "#checker/api.ts";
+import type { CheckOptions } from "#checker/check/check-options.ts";
+import { stateAnswer } from "#checker/check/report/answer.ts";
+import { buildAskedSetup } from "#checker/check/searches.ts";
+import type { Task } from "#checker/check/task.ts";
+import { replay, parseTrace } from "#checker/library/traces.ts";
+import { buildRollout } from "#checker/options/build-rollout.ts";
+import { resolveVariant } from "#checker/options/setup.ts";
+import { joinVariants } from "#checker/variants/loading/join-variants.ts";
+import { ensureVariantModuleLoaded } from "#checker/variants/loading/load.ts";
+import { findModule } from "#model/cluster/variants/variant-modules.ts";
+import { ask, defineChange, defineModule } from "#test/checker/check/support.ts";
+import { edit } from "#test/checker/variants/designs.support.ts";
+import { findCase } from "#test/support/corpus.ts";
+import { planFor, runPlan, selectTasks, type AnyVariant } from "#test/support/plan.ts";
+import { repositoryRoot } from "#test/support/repository.ts";
+import { extendedTest, slowTest } from "#test/support/suite.ts";
+
+const paperRaft = join(repositoryRoot, "checker/examples/paper-raft.mjs");
+
+const runSearch = (variant: AnyVariant, search: string, options: CheckOptions = { quick: true }) =>
+  runPlan({ ...selectTasks(planFor(variant, options), search), assessesCoverage: false });
+
+const listIds = (tasks: readonly Task[]) => tasks.map(({ search }) => search.id);
+
+// Searches
+
+slowTest.for([
+  ["far-behind", "catch-up/rejoin", "EventuallyRecovers"],
+  ["ignores-large-snapshot", "catch-up/rejoin-far-behind", "EventuallyRecovers"],
+  ["cowsql-458be3d", "transfer/after-loss", "NoTransferTimeoutOrStaleTarget"],
+  ["cowsql-af243f8", "old-snapshot", "StateMachineSafety"],
+  ["jraft-1109", "sole-voter", "LinearizableReads"],
+  ["sole-voter-commits-early", "sole-voter", "LeaderCompleteness"],
+] as const)("%s fails a quick check in %s, which etcd passes", async ([name, search, property]) => {
+  const { traces, verdict } = await runSearch(findCase(name), search);
+  expect(verdict).toBe("fail");
+  expect(replay(parseTrace(JSON.stringify(traces[property]))).ok).toBe(true);
+
+  expect((await runSearch(defineChange("etcd-3.6+parallel-fsync"), search)).verdict).toBe("pass");
+});
+
+const goesBackByOne = () => edit("Math.min(index, rejectHint + 1)", "index", paperRaft);
+
+slowTest("one run follows a port that goes back entry by entry across the whole lag", async () => {
+  const { verdict, results } = await runSearch(goesBackByOne(), "catch-up");
+  expect(verdict).toBe("pass");
+  expect(results[0]!.states).toBeGreaterThan(2 * 1034);
+});
+
+extendedTest("such a port gets a short lag for a property that the user names", async () => {
+  const plan = planFor(goesBackByOne(), { properties: ["EventuallyStableLeader"] });
+  const { verdict, results } = await runPlan(selectTasks(plan, "scenario"));
+  expect(verdict).toBe("pass");
+  expect(results.map((each) => `${each.search.id}: ${each.verdict}`)).toEqual(
+    expect.arrayContaining(["rejoin: none found", "rejoin-2-behind: holds"]),
+  );
+});
+
+test.for<CheckOptions>([{ scenario: "rejoin" }, { maxStates: 100 }])(
+  "with %j, no short lag stands in for the long one",
+  (options) => {
+    const { tasks } = planFor(defineModule(), { properties: ["StepDowns"], ...options });
+    expect(listIds(tasks)).toEqual(["rejoin"]);
+  },
+);
+
+test("--scenario accepts each scenario that the table of the suite names", () => {
+  const variant = defineModule({ allowsStart: (nodes) => nodes.every(({ lead }) => lead !== 3) });
+  const { tasks } = selectTasks(planFor(variant), "scenario");
+  expect(listIds(tasks)).toEqual(
+    expect.arrayContaining(["rejoin-rearranged", "rejoin-2-behind-rearranged"]),
+  );
+  for (const { search, setup } of tasks) {
+    const { question } = planFor(variant, { scenario: search.id });
+    expect(buildAskedSetup(question).scenario).toEqual(setup.scenario);
+  }
+});
+
+// A user's invariant
+
+const claim = { name: "Claim", description: "", checkState: () => null };
+
+test.for([{}, { timing: { skew: 1, delay: 0 } }])(
+  "a user's invariant gets the searches of a module's own, given %j",
+  (fields) => {
+    const listSearches = (variant: AnyVariant, property: string | typeof claim) =>
+      new Set(listIds(planFor(variant, { properties: [property] }).tasks));
+    const ofOwn = listSearches(defineModule({ ...fields, invariants: [claim] }), "Claim");
+
+    expect(listSearches(defineModule(fields), claim)).toEqual(ofOwn);
+    if (!("timing" in fields)) expect(listSearches("etcd-3.6", claim)).toEqual(ofOwn);
+  },
+);
+
+slowTest("a user's false invariant fails, although it holds in rejoin", async () => {
+  const options = { properties: [findCase("leader-commit-highest")] };
+  const { culprit } = await runSearch("etcd-3.6", "random-faults/3", options);
+  expect(culprit).toMatchObject({ verdict: "violated", property: "LeaderCommitHighest" });
+});
+
+// Rules without effect
+
+test.for([
+  ["fsync=never", "a power loss"],
+  ["mn-1.readOnly=leaseBased", "a read"],
+  ["changeCounts=onceAppended", "a membership change"],
+  ["snapshotStarts=ifAppendIsDue", "a snapshot"],
+])("--set %s is refused without %s", ([item, noun]) => {
+  expect(() => planFor("etcd-3.6", { set: [item!] })).toThrow(`has no effect without ${noun}`);
+});
+
+const small = { scenario: "leader-down", electionTick: 3 };
+
+test.for<[string, string | VariantFile, string]>([
+  ["+no-fsync", "etcd-3.6+no-fsync", "power-loss"],
+  ["+lease-reads", "etcd-3.4+prevote+lease-reads", "reads"],
+  ["+no-tick-advance", "etcd-3.6+no-tick-advance", "rejoin"],
+  ["+joint", "etcd-3.6+joint", "competing-changes"],
+  ["the rule fsync", defineChange("etcd-3.6", { fsync: "never" }), "power-loss"],
+])("%s is unknown in a scenario that cannot test it", async ([text, variant, scenario]) => {
+  const { line } = await ask(variant, "ElectionSafety", small);
+  expect(line).toMatch(/^UNKNOWN .* has a change that was not tested/);
+  expect(line).toContain(`: ${text} has no effect without`);
+  expect(line).toContain(`--scenario ${scenario}.`);
+
+  const plan = planFor(variant, { scenario, properties: ["ElectionSafety"], maxStates: 1 });
+  const { results } = await runPlan({
+    ...plan,
+    tasks: plan.tasks.map((task) => ({ ...task, mustDecide: false })),
+  });
+  expect(results.filter(({ cause }) => cause === "idleRule")).toEqual([]);
+});
+
+test("a variant of which a scenario tests only some rules says so in its first line", async () => {
+  const variant = defineChange("etcd-3.6", { fsync: "never", preVote: false });
+  const { line } = await ask(variant, "ElectionSafety", small);
+  expect(line).toMatch(/^PASS .* Only a part of the change was tested\.$/);
+});
+
+// A part of a module that never ran
+
+slowTest.for([
+  ["other log lines", "{ ...result, events: [] }", /^unknown .* behaved exactly as etcd-3.6/],
+  ["other messages", "{ ...result, sent: result.sent.toReversed() }", /^pass .* Only a part of/],
+] as const)("beside %s, a line that a scenario never runs", async ([, change, expected]) => {
+  const source = findCase("far-behind");
+  const module = edit(
+    "return base(node, input, rules);",
+    `const result = base(node, input, rules); return ${change};`,
+    source,
+  );
+  const row = await runPlan(planFor(module, { ...small, properties: ["ElectionSafety"] }));
+  expect(`${row.verdict} ${stateAnswer(row)}`).toMatch(expected);
+});
+
+// Forwarded writes in a rollout
+
+const loadRollout = (to: string, from: string) =>
+  buildRollout(resolveVariant(from), resolveVariant(findCase(to)));
+
+test("a rollout that comes from another thread knows the messages of its variants", () => {
+  const rollout = structuredClone(loadRollout("forward-ok", "etcd-3.4").rollout!);
+  const { versions } = joinVariants("rollout", rollout, ensureVariantModuleLoaded);
+  expect(findModule(versions!.new)?.messages).toHaveProperty("MsgForward");
+});
+
+slowTest.for([
+  ["an old leader ignores the writes of a new follower", "forward-ok"],
+  ["a new leader ignores the writes of an old follower", "signed-writes"],
+] as const)("a rollout fails if %s", async ([, name]) => {
+  const { culprit } = await runSearch(loadRollout(name, "etcd-3.4"), "pair-write");
+  expect(culprit!.reason).toContain("a forwarded write is never appended");
+});
