@@ -32,7 +32,7 @@ import { splitIntoProcesses } from "./processes.ts";
 import type { ParsedLogFile } from "./record.ts";
 import { RecordLimit, type RecordTest } from "./record-limit.ts";
 import { cutAtReset } from "./reset.ts";
-import { selectEtcdLogs } from "./select-logs.ts";
+import { clearSkippedFiles, selectEtcdLogs } from "./select-logs.ts";
 import { assignMissingTimeZones, rollOverNewYear } from "./unify-timestamps.ts";
 import { attributeRecords } from "./writers.ts";
 
@@ -78,7 +78,7 @@ export async function readLogs(
   // Members that were restored separately can share an ID, so an overlap counts only before a reset.
   members.forEach(rejectOverlappingFiles);
 
-  return {
+  return clearSkippedFiles({
     members,
     absent: listMembersWithoutLog(members, names, aliases),
     clusterSize: inferClusterSize(members),
@@ -86,7 +86,7 @@ export async function readLogs(
     sources: logs.map(({ report }) => report),
     skipped,
     unattributed: unattributed.filter((record) => record.source === "server"),
-  };
+  });
 }
 
 async function open(source: LogSource, timeout: AbortSignal): Promise<StreamedLogFile[]> {

@@ -3,14 +3,14 @@
  *
  *     etcd-1.log      has a line that only etcd writes    is read
  *     notes.md        has none                            is skipped
- *     etcd-2.log      has none, but is named like a log   is skipped, and may hide an outage
+ *     etcd-2.log      has none, but is named like a log   is skipped, and may hide an outage if a member has no log
  */
 
 import { basename } from "node:path";
 
 import { partition, uniq } from "es-toolkit";
 
-import type { SkippedFile } from "#traces/logs/history/history.ts";
+import type { LogHistory, SkippedFile } from "#traces/logs/history/history.ts";
 import { formatCountWithNoun, formatList } from "#traces/util/format.ts";
 import { NoLogError, UnreadableLogsError } from "./errors.ts";
 import type { ParsedLogFile } from "./record.ts";
@@ -37,6 +37,16 @@ function describeSkippedFile({ report: { file, lines }, readFailure }: ParsedLog
   if (readFailure !== null) reason = `cannot be read (${readFailure.reason})`;
   return { file, reason, isDamaged, mayBeLog };
 }
+
+/** Once every member has a log, a file without a line of etcd is another program's, whatever its name. */
+export function clearSkippedFiles(history: LogHistory): LogHistory {
+  const { members, absent, clusterSize, skipped } = history;
+  const hasEveryLog = absent.length === 0 && members.length >= (clusterSize ?? usualClusterSize);
+  if (!hasEveryLog) return history;
+  return { ...history, skipped: skipped.map((file) => ({ ...file, mayBeLog: file.isDamaged })) };
+}
+
+const usualClusterSize = 3;
 
 /** An excerpt may cut its first and its last line. */
 const maxCutLines = 2;

@@ -302,6 +302,7 @@ test("a file without a line of etcd is a gap only while a member has no log", as
       .filter(({ mayBeLog }) => mayBeLog)
       .map(({ file }) => file);
   expect(await listGaps(a, b)).toEqual(["backup.log"]);
+  expect(await listGaps(a, b, c)).toEqual([]);
 });
 
 test("expands a pattern that the shell has left as it is", async (context) => {
