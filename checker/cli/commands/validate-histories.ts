@@ -2,7 +2,7 @@
 
 import { basename, join } from "node:path";
 
-import { compact } from "es-toolkit";
+import { compact, uniq } from "es-toolkit";
 
 import { exitCodes } from "#checker/check/decide-answer.ts";
 import type { LogValidationReport } from "#traces/logs/validation-report.ts";
@@ -159,7 +159,7 @@ export function listSkipNotes(files: readonly ClassifiedFile[]): string[] {
     isCopy ? "in which Jepsen repeats a history" : "without Raft lines or a Jepsen history",
   );
   return [...byReason].map(([reason, group]) => {
-    const names = formatList(group.map(({ name }) => abbreviate(basename(name))));
+    const names = formatList(uniq(group.map(({ name }) => abbreviate(basename(name)))));
     return `skipped ${formatCountWithNoun(group.length, "file")} ${reason}: ${names}`;
   });
 }

@@ -9,7 +9,7 @@ import { inputLimits } from "#traces/util/input-limits.ts";
 import { readText, type FileChunks } from "./text.ts";
 
 export interface Row {
-  /** Without the line break and colors. It may keep a whole chunk of the file in memory. */
+  /** Without the line break, and as {@link toPlainText} leaves it. It may keep a whole chunk of the file in memory. */
   readonly text: string;
   /** One-based. */
   readonly number: number;
@@ -35,7 +35,7 @@ export async function readRows(chunks: FileChunks, onRow: (row: Row) => void): P
     unfinished = "";
     for (; text.length > maxLength; text = text.slice(maxLength))
       onRow({ text: text.slice(0, maxLength), number, end: "limit" });
-    onRow({ text: stripColors(text), number, end });
+    onRow({ text: toPlainText(text), number, end });
     if (end === "lineBreak") number += 1;
   }
 
@@ -59,3 +59,9 @@ export async function readRows(chunks: FileChunks, onRow: (row: Row) => void): P
 
 export const stripColors = (text: string): string =>
   text.includes("\u001b") ? stripVTControlCharacters(text) : text;
+
+/** Removes a terminal's colors, and the no-break spaces that text gets when it is copied from a page. */
+export function toPlainText(text: string): string {
+  const uncolored = stripColors(text);
+  return uncolored.includes("\u00a0") ? uncolored.replaceAll("\u00a0", " ") : uncolored;
+}

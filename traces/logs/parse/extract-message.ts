@@ -11,6 +11,7 @@
 import { uniqBy } from "es-toolkit";
 
 import { parseRaftLine, type ParsedRaftLine } from "#traces/format/raft-lines.ts";
+import { toPlainText } from "#traces/logs/files/rows.ts";
 import type { ServerLogEvent } from "#traces/logs/history/history.ts";
 import { beginsLikeJsonObject, listJsonObjects, parseKeyValueLine } from "./embedded-fields.ts";
 import {
@@ -134,7 +135,7 @@ const messageKeys = ["_raw", "Line", "msg", "message", "MESSAGE", "log", "@messa
 
 function searchValue(value: unknown, wrappers: LogMessageWrappers, depth: number): Messages {
   if (typeof value === "string") {
-    const lines = value.trimEnd().split("\n");
+    const lines = toPlainText(value).trimEnd().split("\n");
     return lines.flatMap((line) => searchText(line, wrappers, depth + 1));
   }
   if (typeof value !== "object" || value === null || depth > maxDepth) return [];

@@ -80,6 +80,9 @@ const forms: Record<string, Form> = {
   "in big-endian UTF-16": (lines) => Buffer.from(`\ufeff${toText(lines)}`, "utf16le").swap16(),
   "with a title": (lines) => toText(["Logs of the outage, copied on Monday", "", ...lines]),
   "with colors": (lines) => toText(lines.map((line) => `\u001b[32m${line}\u001b[0m\u001b[K`)),
+  "with colors inside Docker's JSON": (lines) =>
+    toText(lines.map((line) => toDocker(`\u001b[32m${line}\u001b[0m\n`))),
+  "copied from a page": (lines) => toText(lines).replaceAll(" ", "\u00a0"),
   "below a stray bracket": (lines) => toText(["[", ...lines]),
   "with the newest line first": (lines) => toText(lines.toReversed()),
   "as CSV": (lines) =>
