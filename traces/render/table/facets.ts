@@ -103,7 +103,7 @@ const logMarks = {
   "…": "A … stands for earlier entries.",
 };
 
-function createLogFacet(states: readonly PartialMemberState[], maxCellWidth: number): Facet {
+export function createLogFacet(states: readonly PartialMemberState[], maxCellWidth: number): Facet {
   const format = ({ log, commit }: PartialMemberState): string => formatLog(log!, commit);
   const logs = states.map(format);
 

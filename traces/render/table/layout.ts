@@ -12,38 +12,39 @@
 import { sum, zip } from "es-toolkit";
 
 import type { PartialMemberState } from "#traces/format/election-events.ts";
-import type { MemberStatesByName } from "#traces/render/timeline.ts";
 import { wrapText } from "#traces/util/format.ts";
 
 /** A part of a member's state that takes one line of its cell. */
-export interface Facet {
-  readonly format: (state: PartialMemberState) => string;
+export interface Facet<State = PartialMemberState> {
+  readonly format: (state: State) => string;
   readonly legend: string;
   /** Whether a text that is too wide is cut at the front, since its end matters more. */
   readonly mayLoseBeginning?: true;
 }
 
-export type Row = {
+type StatesByName<State> = ReadonlyMap<string, State>;
+
+export type Row<State = PartialMemberState> = {
   /** What the column "#" shows: the number of an event, or a mark. */
   readonly label: string;
   readonly text: string;
 } & (
   | { readonly kind: "remark" }
   /** The states at the start or the end. */
-  | { readonly kind: "states"; readonly timeMs: number | null; readonly after: MemberStatesByName }
+  | { readonly kind: "states"; readonly timeMs: number | null; readonly after: StatesByName<State> }
   | {
       readonly kind: "event";
       readonly timeMs: number | null;
       /** The cells show only what has changed since these states. */
-      readonly before: MemberStatesByName;
-      readonly after: MemberStatesByName;
+      readonly before: StatesByName<State>;
+      readonly after: StatesByName<State>;
     }
 );
 
-interface TableShape {
+interface TableShape<State> {
   /** The members, one for each column of cells. */
   readonly names: readonly string[];
-  readonly facets: readonly Facet[];
+  readonly facets: readonly Facet<State>[];
   readonly hasTimes: boolean;
 }
 
@@ -69,7 +70,10 @@ export function computeMaxCellWidth(memberCount: number): number {
   return Math.max(minCellWidth, Math.floor(room / memberCount) - gap.length);
 }
 
-export function layOutTable(rows: readonly Row[], shape: TableShape): string[] {
+export function layOutTable<State>(
+  rows: readonly Row<State>[],
+  shape: TableShape<State>,
+): string[] {
   const { names, hasTimes } = shape;
   // Long names, such as those of hosts, are numbered and then listed below the table.
   const isNumbered = names.some(({ length }) => length > computeMaxCellWidth(names.length));
@@ -91,11 +95,15 @@ export function layOutTable(rows: readonly Row[], shape: TableShape): string[] {
 const formatMargin = (label: string, time: string, hasTimes: boolean): string =>
   label.padStart(labelWidth) + (hasTimes ? time.padStart(" time/s".length) : "");
 
-const formatTime = (row: Row): string =>
+const formatTime = (row: Row<unknown>): string =>
   row.kind === "remark" || row.timeMs === null ? "" : (row.timeMs / 1000).toFixed(1);
 
 /** Returns a line for each facet that the row changes. */
-function formatCell(row: Row, name: string, { names, facets }: TableShape): Cell {
+function formatCell<State>(
+  row: Row<State>,
+  name: string,
+  { names, facets }: TableShape<State>,
+): Cell {
   if (row.kind === "remark") return [];
   const before = row.kind === "event" ? row.before.get(name) : undefined;
   const after = row.after.get(name)!;

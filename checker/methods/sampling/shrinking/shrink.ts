@@ -3,14 +3,13 @@
  *
  * A random execution may take 300 actions among five members to elect two leaders, where 20 among three would
  * do. The shrinker keeps the best failure so far, tries a smaller candidate, and adopts it if it still fails.
- * It removes blocks of actions (delta debugging, Zeller and Hildebrandt, 2002), and simplifies the initial
+ * It removes blocks of actions (delta-debugging.ts), and simplifies the initial
  * state (simplifications.ts). Every candidate is run, so a proposal that makes no sense only wastes time.
  */
 
-import { range } from "es-toolkit";
-
 import { LimitReachedError, type Limits } from "#checker/core/explore/limits.ts";
 import { VariantModuleContractError } from "#checker/core/variant-steps/step-call.ts";
+import { removeBlocks, removeTerms, type Shrinkable } from "#checker/methods/delta-debugging.ts";
 import type { SamplingOptions } from "#checker/methods/sampling/starts.ts";
 import { isStartAllowed } from "#checker/variants/declarations/design.ts";
 import type { Scenario } from "#model/cluster/scenarios/scenarios.ts";
@@ -32,9 +31,6 @@ const minCoarseBlock = 64;
 const largeBlocks = [64, 16];
 /** These cost as much to try as single actions, but can seldom be removed. */
 const lastResortBlocks = [2, 3, 4, 6];
-
-/** The most timeouts that are removed at once, with all that follows from them. */
-const maxTimeoutsPerBlock = 8;
 
 /**
  * Returns a failure from which no single action can be removed, or the smallest one so far if the limits stop
@@ -83,7 +79,7 @@ class Shrinker {
       before = this.best;
       // This comes first, while spare actions can still make up for what it changes.
       this.#simplify();
-      await this.#removeTerms();
+      await removeTerms(this.#asShrinkable("fitting"), ({ action }) => action.kind === "timeout");
       for (const size of largeBlocks) await this.#removeBlocks(size, size / 2);
       await this.#removeBlocks(1, 1);
       if (this.best === before)
@@ -113,28 +109,19 @@ class Shrinker {
     }
   }
 
-  /** A term can often be removed only as a whole, from the timeout that begins it to a later one. */
-  async #removeTerms(): Promise<void> {
-    for (let start = this.best.steps.length - 1; start >= 0; start -= 1) {
-      const { steps } = this.best;
-      const isTimeout = (i: number): boolean => steps[i]?.action.kind === "timeout";
-      if (!isTimeout(start)) continue;
-
-      await this.limits.pollOrThrow();
-      const ends = range(start + 1, steps.length).filter(isTimeout);
-      for (const end of ends.slice(0, maxTimeoutsPerBlock))
-        if (this.#attempt({ steps: steps.toSpliced(start, end - start) }, "fitting")) break;
-    }
+  #removeBlocks(size: number, stride: number): Promise<void> {
+    return removeBlocks(this.#asShrinkable("fromSource"), size, stride);
   }
 
-  /** Works from the end, so that the part which has to be run again is already short. */
-  async #removeBlocks(size: number, stride: number): Promise<void> {
-    for (let start = this.best.steps.length - size; start >= 0; start -= stride) {
-      await this.limits.pollOrThrow();
-      // A removal can also drop later actions, which it has disabled.
-      const { steps } = this.best;
-      if (start + size <= steps.length) this.#attempt({ steps: steps.toSpliced(start, size) });
-    }
+  #asShrinkable(appends: AppendChoice): Shrinkable<ExecutedAction> {
+    return {
+      width: 1,
+      listSteps: () => this.best.steps,
+      adoptFirstFailing: async (candidates) => {
+        await this.limits.pollOrThrow();
+        return candidates.findIndex((steps) => this.#attempt({ steps }, appends));
+      },
+    };
   }
 
   /**
