@@ -1,0 +1,71 @@
+/** Gives a script what lies around one member's step: its variant's declarations, and the acts of its server. */
+
+import type { VariantNode } from "#checker/variants/types.ts";
+import { awaitsDisk, listRestartStates, stallDisk } from "#model/cluster/faults/power-loss.ts";
+import { listOwnInputs } from "#model/cluster/requests/own-inputs.ts";
+import { listUnsupported, type OptionalFeature } from "#model/cluster/variants/unsupported.ts";
+import { findModule } from "#model/cluster/variants/variant-modules.ts";
+import { mayLoseWrites, withoutDisk } from "#model/raft/disk.ts";
+import type { NodeId } from "#model/raft/ids.ts";
+import { compactNode } from "#model/raft/membership.ts";
+import type { NodeState } from "#model/raft/node.ts";
+import type { RaftRules } from "#model/raft/rules.ts";
+import type { StepInput } from "./step.ts";
+
+/** Experimental. What a variant says about itself. */
+export interface MemberDeclarations {
+  readonly unsupported: readonly OptionalFeature[];
+  readonly hasOwnQuorums: boolean;
+  /** Whether its reads rest on bounds for clocks and delays. */
+  readonly hasTiming: boolean;
+  /** Whether a power loss can undo its writes. */
+  readonly losesWrites: boolean;
+  /** The inputs by which this member learns that their `peer` is down. */
+  readonly notices: readonly (StepInput & { readonly peer: number })[];
+}
+
+/** Experimental. What happens to a node without a step. Each function returns the node itself if it has no effect. */
+export interface MemberServer {
+  /** Replaces the applied entries with a snapshot. */
+  readonly compact: (node: VariantNode) => VariantNode;
+  /** The disk completes no further write, until `resumeDisk`. */
+  readonly stallDisk: (node: VariantNode) => VariantNode;
+  readonly resumeDisk: (node: VariantNode) => VariantNode;
+  /** Tests whether the member waits for its stalled disk, and so can take no step. */
+  readonly awaitsDisk: (node: VariantNode) => boolean;
+  /** Lists what a restart may find on the disk. Each can be given the input `restart`. */
+  readonly listRestartStates: (node: VariantNode) => VariantNode[];
+}
+
+export function readDeclarations(id: NodeId, rules: RaftRules): MemberDeclarations {
+  const module = findModule(rules);
+  return {
+    unsupported: listUnsupported(rules),
+    hasOwnQuorums: module?.quorum !== undefined,
+    hasTiming: module?.timing !== undefined,
+    losesWrites: mayLoseWrites(rules),
+    notices: listOwnInputs(rules, id, "notices").map(({ name, peer, ...rest }) => ({
+      kind: name,
+      peer: peer!,
+      ...rest,
+    })),
+  };
+}
+
+export function createServer(
+  rules: RaftRules,
+  toVariantNode: (node: NodeState) => VariantNode,
+): MemberServer {
+  const toModel = (node: VariantNode) => node as unknown as NodeState;
+  const wrap = (change: (node: NodeState) => NodeState | null) => (node: VariantNode) => {
+    const changed = change(toModel(node));
+    return changed === null ? node : toVariantNode(changed);
+  };
+  return {
+    compact: wrap(compactNode),
+    stallDisk: wrap((node) => stallDisk(node, rules)),
+    resumeDisk: wrap((node) => (node.disk ? withoutDisk(node) : null)),
+    awaitsDisk: (node) => awaitsDisk(toModel(node)),
+    listRestartStates: (node) => listRestartStates(toModel(node), rules).map(toVariantNode),
+  };
+}
