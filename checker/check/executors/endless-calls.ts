@@ -16,7 +16,7 @@ import { UsageError } from "#traces/util/usage-error.ts";
 import { measureMemoryMb, threadMb } from "./memory-limit.ts";
 
 /** The time that one call may take. A debugger or a test may need more. */
-const maxCallMs = Number(process.env["QUORATE_MAX_CALL_MS"]) || 10_000;
+export const maxCallMs = Number(process.env["QUORATE_MAX_CALL_MS"]) || 10_000;
 
 const pollIntervalMs = 20;
 

@@ -10,6 +10,7 @@ import { format } from "prettier";
 import { expect, test } from "vitest";
 
 import { schemasByFormat, toPublishedSchema } from "./schemas.ts";
+import { protocolSchema } from "#checker/adapters/protocol/schema.ts";
 import { serializeQuorateDocument } from "#traces/format/write.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
 import { listFields, type Schema } from "#test/support/schema-fields.ts";
@@ -35,10 +36,10 @@ test("a field can be renamed only together with a new version", () => {
 
 test("the schema files are current", async () => {
   const names: string[] = [];
-  for (const schema of Object.values(schemasByFormat)) {
-    const name = (schema as { $id?: string }).$id!;
+  for (const schema of [...Object.values(schemasByFormat).map(toPublishedSchema), protocolSchema]) {
+    const name = (schema as { $id: string }).$id;
     const path = join(directory, name);
-    const json = JSON.stringify(toPublishedSchema(schema));
+    const json = JSON.stringify(schema);
     // This precedes the snapshot, so that `-u` cannot drop a field either.
     const saved = JSON.parse(existsSync(path) ? readFileSync(path, "utf8") : "{}") as Schema;
     const removed = listSilentlyRemovedFields(saved, JSON.parse(json) as Schema);

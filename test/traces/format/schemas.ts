@@ -9,6 +9,8 @@ import { checkReportSchema } from "#checker/check/report/schema.ts";
 import { variantFileSchema, scenarioFileSchema } from "#traces/format/input-files.ts";
 import { logValidationReportSchema } from "#traces/logs/validation-report.ts";
 import { linearizabilityReportSchema } from "#checker/jepsen/schema.ts";
+import { savedRunSchema } from "#checker/adapters/failures/saved-run.ts";
+import { testReportSchema } from "#checker/adapters/report/schema.ts";
 import { incidentReportSchema } from "#checker/incident/schema.ts";
 
 export const schemasByFormat: Record<string, DocumentSchema> = {
@@ -19,6 +21,8 @@ export const schemasByFormat: Record<string, DocumentSchema> = {
   "quorate-validation": logValidationReportSchema,
   "quorate-linearizability": linearizabilityReportSchema,
   "quorate-incident": incidentReportSchema,
+  "quorate-run": savedRunSchema,
+  "quorate-test-report": testReportSchema,
 };
 
 export const parseByFormat = (format: string, text: string): Result<unknown> =>

@@ -1,0 +1,178 @@
+/** Turns a run into plain data, and finds where two runs of the same steps differ. */
+
+import { groupBy, isEqual, omitBy, pick, sortBy, union } from "es-toolkit";
+
+import type { MemberState } from "#checker/adapters/run/member-state.ts";
+import type { Message } from "#checker/adapters/run/network.ts";
+import type { Observation, RecoveryRecord, Run } from "#checker/adapters/run/run.ts";
+import type { Step } from "#checker/adapters/run/schedule.ts";
+import { formatValueForError } from "#traces/format/schema-errors.ts";
+import { toPlainLine } from "#traces/util/format.ts";
+import { groupToMap } from "#traces/util/group.ts";
+import type { Outcome, RunRecord, SavedRecovery, SavedState, SavedStep } from "./saved-run.ts";
+
+/** A cluster that is stuck takes thousands of steps, which soon repeat. */
+const maxRecoverySteps = { stuck: 300, finished: 3000 };
+
+export function recordRun(run: Run): RunRecord {
+  const { setup, steps, recovery } = run.schedule;
+  const observations = groupToMap(run.observations, ({ step }) => step);
+  const recordSteps = (part: readonly Step[]): SavedStep[] =>
+    part.map((step) => recordStep(step, observations.get(step.id) ?? [], run));
+
+  const record = {
+    setup: dropAbsent({ ...setup, note: run.optionsNote }),
+    start: listOutcomes(observations.get(0) ?? []),
+    steps: recordSteps(steps),
+  };
+  if (recovery === undefined) return record;
+  return { ...record, recovery: recordRecovery(run, run.recovery!, recordSteps) };
+}
+
+function recordStep(step: Step, observations: readonly Observation[], run: Run): SavedStep {
+  const { id, op, member, seed, arg, message: name } = step;
+  const outcomes = listOutcomes(observations);
+  if (name === undefined) return { id, op, member, seed, arg, outcomes };
+
+  // A delivery that ends in a panic has no observation.
+  const delivered =
+    observations[0]?.delivered ??
+    run.network.sent.find((each) => each.to === member && isEqual(nameOf(each), name))!;
+  const message = dropAbsent({ ...name, note: noteOf(delivered) });
+  return { id, op, member, seed, arg, message, outcomes };
+}
+
+const nameOf = (message: Message) => pick(message, ["from", "type", "cause", "nth"]);
+
+const noteOf = ({ note }: Message): string | undefined => (note ? toPlainLine(note) : undefined);
+
+/** Merges the answers that each member gave within one step. */
+function listOutcomes(observations: readonly Observation[]): Outcome[] {
+  return Array.from(
+    groupToMap(observations, ({ member }) => member),
+    ([member, own]) => {
+      const { after } = own.at(-1)!;
+      const sent = own.flatMap((each) => each.sent);
+      const events = {
+        sent: sent.map((each) => dropAbsent({ to: each.to, type: each.type, note: noteOf(each) })),
+        acked: own.flatMap(({ clientEvents }) => clientEvents.acked ?? []),
+        refused: own.flatMap(({ clientEvents }) => clientEvents.refused ?? []),
+        reads: own.flatMap(({ clientEvents }) => clientEvents.reads ?? []),
+      };
+      return dropAbsent({
+        member,
+        state: after === own[0]!.before ? undefined : recordState(after),
+        ...omitBy(events, ({ length }) => length === 0),
+      });
+    },
+  );
+}
+
+function recordState({ isLeader, applied, term, log, commit, voters }: MemberState): SavedState {
+  const logFields = { first: log?.first, log: log?.terms };
+  return dropAbsent({ leader: isLeader, applied, term, ...logFields, commit, voters });
+}
+
+function recordRecovery(
+  run: Run,
+  { plan, start, marks }: RecoveryRecord,
+  recordSteps: (part: readonly Step[]) => SavedStep[],
+): SavedRecovery {
+  const steps = run.steps.slice(start);
+  const kept = maxRecoverySteps[run.violation!.isStuck ? "stuck" : "finished"];
+  return {
+    ...plan,
+    steps: recordSteps(steps.slice(0, kept)),
+    omittedSteps: Math.max(0, steps.length - kept),
+    marks,
+    finalStates: run.states.slice(1).map(recordState),
+    lastMessages: countLastMessages(run, steps),
+  };
+}
+
+function countLastMessages(run: Run, steps: readonly Step[]): SavedRecovery["lastMessages"] {
+  const ticks = steps.filter(({ op }) => op === "tick");
+  const ownTicks = ticks.filter(({ member }) => member === ticks.at(-1)!.member);
+  const since = ownTicks.at(-run.options.hello.electionTicks - 1)?.id ?? 0;
+
+  const recent = run.network.sent.filter(({ cause }) => cause > since);
+  const kinds = Object.values(groupBy(recent, ({ from, to, type }) => `${from} ${to} ${type}`));
+  const counts = kinds.map((messages) => {
+    const last = messages.at(-1)!;
+    const fields = pick(last, ["from", "to", "type"]);
+    return dropAbsent({ ...fields, note: noteOf(last), count: messages.length });
+  });
+  return sortBy(counts, ["from", "to"]);
+}
+
+type Present<Fields> = {
+  [Name in keyof Fields as undefined extends Fields[Name] ? never : Name]: Fields[Name];
+} & {
+  [Name in keyof Fields as undefined extends Fields[Name] ? Name : never]?: Exclude<
+    Fields[Name],
+    undefined
+  >;
+};
+
+const dropAbsent = <Fields extends object>(fields: Fields): Present<Fields> =>
+  omitBy(fields, (value) => value === undefined) as unknown as Present<Fields>;
+
+export interface Difference {
+  /** The position of the step among those of the first run, from 1. It is 0 for the start. */
+  readonly step: number;
+  readonly text: string;
+}
+
+/**
+ * Returns the first place where a replay differs from a run, or null. The bodies and the order of messages do not
+ * count, since a library's threads can change those from one run to the next.
+ */
+export function findDifference(first: RunRecord, second: RunRecord): Difference | null {
+  const atStart = compareOutcomes(first.start, second.start);
+  if (atStart !== null) return { step: 0, text: atStart };
+
+  const repeated = new Map(second.steps.map((step) => [step.id, step]));
+  for (const [i, { id, message, outcomes }] of first.steps.entries()) {
+    const other = repeated.get(id);
+    if (other === undefined) {
+      const text = message
+        ? `member ${message.from} has not sent ${message.type}`
+        : "it is left out";
+      return { step: i + 1, text };
+    }
+    // A step that ends in a panic has no outcome to compare.
+    const isComparable = outcomes.length > 0 && other.outcomes.length > 0;
+    const text = isComparable ? compareOutcomes(outcomes, other.outcomes) : null;
+    if (text !== null) return { step: i + 1, text };
+  }
+  return null;
+}
+
+function compareOutcomes(first: readonly Outcome[], second: readonly Outcome[]): string | null {
+  for (const outcome of first) {
+    const other = second.find(({ member }) => member === outcome.member);
+    const [before, now] = [flatten(outcome), flatten(other ?? { member: outcome.member })];
+    const names = union(Object.keys(before), Object.keys(now));
+    const name = names.find((each) => !isEqual(before[each], now[each]));
+    if (name !== undefined)
+      return `at member ${outcome.member}, "${name}" is ${formatField(now[name])} instead of ${formatField(before[name])}`;
+  }
+  return null;
+}
+
+function flatten({ state, sent = [], acked = [], refused = [], reads = [] }: Outcome) {
+  const fields: Record<string, unknown> = {
+    sent: sent.map(({ to, type }) => `${type} to ${to}`).sort(),
+    acked: acked.toSorted(),
+    refused: refused.toSorted(),
+    reads: reads.map((read) => read.join(":")).sort(),
+    ...state,
+    voters: state?.voters?.toSorted(),
+  };
+  return fields;
+}
+
+function formatField(value: unknown): string {
+  if (value === undefined) return "unchanged";
+  return Array.isArray(value) ? toPlainLine(`[${value.join(", ")}]`) : formatValueForError(value);
+}

@@ -1,0 +1,123 @@
+/** Repeats a saved run in an adapter that the user has named. The command in the file is never run. */
+
+import { AdapterPool, type AdapterOptions } from "#checker/adapters/protocol/pool.ts";
+import { optionalOps, type Hello } from "#checker/adapters/protocol/schema.ts";
+import type { PropertyName } from "#checker/adapters/run/properties.ts";
+import type { Run } from "#checker/adapters/run/run.ts";
+import { opsAboutMembers, type Schedule } from "#checker/adapters/run/schedule.ts";
+import { LimitReachedError, type StopReason } from "#checker/core/explore/limits.ts";
+import { parseDocument } from "#traces/format/read.ts";
+import { UsageError, unwrapOrThrowUsageError } from "#traces/util/usage-error.ts";
+import { hasEnoughReplays, patience, repeatRun } from "./investigate.ts";
+import { savedRunSchema, type SavedRun, type SavedStep } from "./saved-run.ts";
+
+export interface Repetition {
+  /** The adapter's answer today, or null if a limit came first. */
+  readonly hello: Hello | null;
+  readonly runs: readonly Run[];
+  readonly stopReason: StopReason | null;
+}
+
+/** @throws UsageError if the text is no saved run. */
+export function parseSavedRun(text: string, path: string): SavedRun {
+  const saved = unwrapOrThrowUsageError(parseDocument(savedRunSchema, text), path);
+  const { setup, steps, recovery } = saved;
+  if (setup.voters > setup.members)
+    throw new UsageError(
+      `${path}: setup.voters: expected at most ${setup.members}, got ${setup.voters}.`,
+    );
+  if (recovery && 2 * recovery.down.length >= setup.voters)
+    throw new UsageError(`${path}: recovery.down: expected a minority of the voters.`);
+  if (saved.property === "ElectionRounds" && saved.maxRounds === undefined)
+    throw new UsageError(`${path}: missing the field "maxRounds", which ElectionRounds needs.`);
+
+  for (const [i, step] of steps.entries()) {
+    const problem = findStepProblem(step, steps[i - 1], saved);
+    if (problem !== null) throw new UsageError(`${path}: steps[${i}]: ${problem}.`);
+  }
+  return saved;
+}
+
+function findStepProblem(
+  { id, op, member, arg, message }: SavedStep,
+  previous: SavedStep | undefined,
+  { setup, hello }: SavedRun,
+): string | null {
+  if (previous && id <= previous.id) return `expected an "id" above ${previous.id}, got ${id}`;
+  if ((op === "deliver") !== (message !== undefined))
+    return 'expected a "message" in every delivery, and in no other step';
+  if (op === "tick" && (arg < 1 || arg > hello.electionTicks + 1))
+    return `expected 1 to ${hello.electionTicks + 1} ticks in "arg", got ${arg}`;
+
+  const named = [member, message?.from ?? member, opsAboutMembers.includes(op) ? arg : member];
+  const stranger = named.find((each) => each < 1 || each > setup.members);
+  return stranger === undefined
+    ? null
+    : `expected members from 1 to ${setup.members}, got ${stranger}`;
+}
+
+/** @throws UsageError if the adapter does not start, gives a wrong answer, or lacks a command of the run. */
+export async function repeatSavedRun(
+  saved: SavedRun,
+  options: AdapterOptions & { readonly skip: readonly PropertyName[] },
+): Promise<Repetition> {
+  const runs: Run[] = [];
+  let hello: Hello | null = null;
+  try {
+    hello = await greet(options);
+    rejectMissingOps(saved, hello);
+
+    // The recovery asks only for what the search was allowed to.
+    const ops = hello.ops?.filter((op) => saved.hello.ops?.includes(op)) ?? [];
+    const skip = [...saved.skip, ...options.skip];
+    const rules = {
+      hello: { ...hello, ops },
+      skip,
+      maxRounds: saved.maxRounds,
+      patience: patience.full,
+    };
+    await repeatRun(
+      toSchedule(saved),
+      { ...options, ...rules, lanes: 1, jobs: 1 },
+      (run, replayer) => {
+        runs.push(run);
+        const reproduced = runs.filter(({ violation }) => violation !== undefined).length;
+        return hasEnoughReplays({ count: runs.length, reproduced }, replayer);
+      },
+    );
+    return { hello, runs, stopReason: null };
+  } catch (error) {
+    if (!(error instanceof LimitReachedError)) throw error;
+    return { hello, runs, stopReason: error.stopReason };
+  }
+}
+
+async function greet(options: AdapterOptions): Promise<Hello> {
+  const pool = new AdapterPool(options);
+  try {
+    return await pool.greet();
+  } finally {
+    await pool.stop();
+  }
+}
+
+function rejectMissingOps({ steps, recovery }: SavedRun, { ops }: Hello): void {
+  const used: string[] = [...steps, ...(recovery?.steps ?? [])].map(({ op }) => op);
+  used.push(...(recovery?.tasks ?? []));
+  // A connection can break without the adapter being told.
+  const missing = optionalOps.find(
+    (op) => op !== "disconnect" && used.includes(op) && !ops?.includes(op),
+  );
+  if (missing !== undefined)
+    throw new UsageError(
+      `the run needs the command "${missing}", which this adapter does not list.`,
+    );
+}
+
+function toSchedule({ setup: { note, ...setup }, steps, recovery }: SavedRun): Schedule {
+  return {
+    setup,
+    steps: steps.map(({ outcomes, ...step }) => step),
+    recovery: recovery && { seed: recovery.seed, down: recovery.down, tasks: recovery.tasks },
+  };
+}

@@ -1,0 +1,73 @@
+/** Repeats schedules in new processes of an adapter, several at a time if it can. */
+
+import { AdapterPool, type AdapterOptions } from "#checker/adapters/protocol/pool.ts";
+import type { Matching } from "#checker/adapters/run/network.ts";
+import { replaySchedule } from "#checker/adapters/run/replay.ts";
+import type { Run, RunOptions } from "#checker/adapters/run/run.ts";
+import type { Schedule } from "#checker/adapters/run/schedule.ts";
+
+export interface ReplayOptions extends AdapterOptions, Omit<RunOptions, "budget"> {
+  /** The most runs at a time, and the most processes for them. */
+  readonly lanes: number;
+  readonly jobs: number;
+  /** Whether each replay that confirms a failure gets a new process. */
+  readonly isEachAlone?: boolean;
+}
+
+/** What a new process and the wait for a hang cost, counted in commands. */
+const deathCost = 500;
+const hangCost = 15_000;
+
+export class Replayer {
+  /** The work so far, in commands. */
+  cost = 0;
+  #pool: AdapterPool;
+
+  private constructor(readonly options: ReplayOptions) {
+    this.#pool = new AdapterPool(options);
+  }
+
+  /** Calls `work` with a replayer, and ends its processes afterwards. */
+  static async use<Value>(
+    options: ReplayOptions,
+    work: (replayer: Replayer) => Promise<Value>,
+  ): Promise<Value> {
+    const replayer = new Replayer(options);
+    try {
+      return await work(replayer);
+    } finally {
+      await replayer.#pool.stop();
+    }
+  }
+
+  /** Ends the processes, so that the next replay gets a new one. */
+  async renew(): Promise<void> {
+    await this.#pool.stop();
+    this.#pool = new AdapterPool(this.options);
+  }
+
+  /** @throws LimitReachedError, or UsageError if an answer is wrong. */
+  async replay(schedules: readonly Schedule[], matching: Matching = "similar"): Promise<Run[]> {
+    const { lanes, jobs, limits } = this.options;
+    limits.throwIfReached();
+    const runOptions = { ...this.options, budget: { left: Infinity } };
+    const runs: Run[] = [];
+    let started = 0;
+
+    const processes = this.options.hello.clusters ? 1 : jobs;
+    await this.#pool.serve(Math.min(lanes, schedules.length), processes, (lane) => {
+      if (started === schedules.length) return null;
+      const i = started++;
+      return replaySchedule(lane, schedules[i]!, runOptions, matching).then((run) => {
+        runs[i] = run;
+        this.cost += measureCost(run);
+      });
+    });
+    return runs;
+  }
+}
+
+function measureCost({ observations, violation }: Run): number {
+  if (violation?.death === undefined) return observations.length;
+  return observations.length + (violation.death.isHang ? hangCost : deathCost);
+}

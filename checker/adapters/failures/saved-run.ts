@@ -1,0 +1,124 @@
+/** Defines the file of a failing run. Its steps repeat the run, and their outcomes say what was seen then. */
+
+import Type from "typebox";
+
+import {
+  helloSchema,
+  maxMembers,
+  memberSchema,
+  seedSchema,
+} from "#checker/adapters/protocol/schema.ts";
+import { propertyNames } from "#checker/adapters/run/properties.ts";
+import { stepOps, taskNames } from "#checker/adapters/run/schedule.ts";
+import {
+  countSchema,
+  createDocumentSchema,
+  createRangeSchema,
+  singleLineTextSchema,
+  strictObject,
+  stringEnum,
+  type InferReadonly,
+} from "#traces/format/shared-types.ts";
+
+const integersSchema = Type.Array(Type.Integer());
+const optionalText = Type.Optional(singleLineTextSchema);
+export const propertySchema = stringEnum(...propertyNames);
+
+/** The fields of an answer that describe its member. */
+const stateSchema = strictObject({
+  leader: Type.Boolean(),
+  applied: integersSchema,
+  term: Type.Optional(Type.Integer()),
+  first: Type.Optional(Type.Integer()),
+  log: Type.Optional(integersSchema),
+  commit: Type.Optional(Type.Integer()),
+  voters: Type.Optional(integersSchema),
+});
+export type SavedState = InferReadonly<typeof stateSchema>;
+
+const sentFields = { to: memberSchema, type: Type.String(), note: optionalText };
+
+/** What one member did in a step. It has only what has changed or happened. */
+const outcomeSchema = strictObject({
+  member: memberSchema,
+  state: Type.Optional(stateSchema),
+  sent: Type.Optional(Type.Array(strictObject(sentFields))),
+  acked: Type.Optional(integersSchema),
+  refused: Type.Optional(integersSchema),
+  reads: Type.Optional(Type.Array(integersSchema)),
+});
+export type Outcome = InferReadonly<typeof outcomeSchema>;
+
+const stepSchema = strictObject({
+  id: createRangeSchema(1, Number.MAX_SAFE_INTEGER),
+  op: stringEnum(...stepOps),
+  member: memberSchema,
+  seed: seedSchema,
+  arg: createRangeSchema(0, 1_000_000),
+  message: Type.Optional(
+    strictObject({
+      from: memberSchema,
+      type: Type.String(),
+      cause: countSchema,
+      nth: countSchema,
+      note: optionalText,
+    }),
+  ),
+  outcomes: Type.Array(outcomeSchema),
+});
+export type SavedStep = InferReadonly<typeof stepSchema>;
+
+const recoverySchema = strictObject({
+  seed: seedSchema,
+  down: Type.Array(memberSchema),
+  tasks: Type.Array(stringEnum(...taskNames)),
+  /** The rest only describes the recovery. A replay derives it from the fields above. */
+  steps: Type.Array(stepSchema),
+  omittedSteps: countSchema,
+  marks: Type.Array(strictObject({ step: countSchema, text: singleLineTextSchema })),
+  finalStates: Type.Array(stateSchema),
+  /** What was sent in the last election timeout. Each has the note of the latest message of its kind. */
+  lastMessages: Type.Array(strictObject({ from: memberSchema, ...sentFields, count: countSchema })),
+});
+export type SavedRecovery = InferReadonly<typeof recoverySchema>;
+
+export const replaysSchema = strictObject({ count: countSchema, reproduced: countSchema });
+export type Replays = InferReadonly<typeof replaysSchema>;
+
+/** A file has at most this many steps. The search's runs have a few hundred. */
+const maxSteps = 100_000;
+
+export const savedRunSchema = createDocumentSchema(
+  "quorate-run",
+  "A run of a library's real code that violates a property, as quorate test saves it.",
+  {
+    property: propertySchema,
+    reason: singleLineTextSchema,
+    /** Tells this failure from others of the property, such as other panics. */
+    variety: Type.String(),
+    replays: replaysSchema,
+    isShrunk: Type.Boolean(),
+    /** The adapter's command. It is only ever shown and compared. */
+    command: Type.Array(Type.String()),
+    hello: helloSchema,
+    /** The end of the adapter's standard error, if its process has died. */
+    errorOutput: Type.Optional(Type.Array(singleLineTextSchema)),
+    skip: Type.Array(propertySchema),
+    maxRounds: Type.Optional(countSchema),
+    setup: strictObject({
+      members: createRangeSchema(1, maxMembers),
+      voters: createRangeSchema(1, maxMembers),
+      seed: seedSchema,
+      note: optionalText,
+    }),
+    /** The first starts of the members. */
+    start: Type.Array(outcomeSchema),
+    steps: Type.Array(stepSchema, { maxItems: maxSteps }),
+    recovery: Type.Optional(recoverySchema),
+  },
+  1,
+);
+export type SavedRun = InferReadonly<typeof savedRunSchema>;
+
+/** What was seen in a run, whether or not it has failed. */
+export type RunRecord = Pick<SavedRun, "setup" | "start" | "steps" | "recovery">;

@@ -1,0 +1,231 @@
+/**
+ * Hosts many runs at once in a few processes of an adapter. Each run has a *lane*: one cluster in one process.
+ *
+ * A round trip through a pipe takes several times as long as a step of Raft. So the lanes form two *shifts*.
+ * The next commands of all lanes of a shift leave together, and while the adapter works on those, we handle
+ * the answers of the other shift. Answers are handled in the order of the lanes, whichever process was
+ * faster. So a seed repeats a search, although its runs learn from each other.
+ */
+
+import { setImmediate as nextTurn } from "node:timers/promises";
+
+import { range } from "es-toolkit";
+
+import { LimitReachedError, type Limits } from "#checker/core/explore/limits.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
+import { formatCommand, helloCommand, parseAnswer } from "./lines.ts";
+import { AdapterDeath, AdapterProcess } from "./process.ts";
+import type { Command, Hello } from "./schema.ts";
+
+export interface AdapterOptions {
+  /** The program and its arguments. */
+  readonly command: readonly string[];
+  /** An adapter that gives no answer for this long hangs. */
+  readonly maxCallMs: number;
+  readonly limits: Limits;
+  /** Gets each line of the protocol, and the adapter's standard error. */
+  readonly onTraffic?:
+    ((text: string, stream: "command" | "answer" | "stderr") => void) | undefined;
+}
+
+/** Before its first answer, a command such as `go run` may have to compile the adapter. */
+const startFactor = 6;
+const watchIntervalMs = 50;
+
+/** More lanes save no time, and delay what one run learns from another. */
+export const maxLanes = 64;
+
+interface Request {
+  readonly command: Command;
+  readonly resolve: (answer: object) => void;
+  readonly reject: (error: unknown) => void;
+}
+
+export class Lane {
+  /** The process that hosts the current run, or null if the lane is idle. */
+  process: AdapterProcess | null = null;
+  request: Request | null = null;
+
+  /** @param slot - The position of its process in the pool. */
+  constructor(
+    readonly slot: number,
+    readonly cluster: number,
+  ) {}
+
+  /**
+   * Returns the answer to a command, as `parseAnswer` does.
+   *
+   * @throws AdapterDeath, LimitReachedError, or UsageError if the answer is wrong.
+   */
+  ask(command: Command): Promise<object> {
+    return new Promise((resolve, reject) => (this.request = { command, resolve, reject }));
+  }
+}
+
+/** The commands that one process has got from one shift. */
+interface Exchange {
+  readonly process: AdapterProcess;
+  readonly lanes: readonly Lane[];
+  readonly answers: Promise<string[]>;
+}
+
+interface Shift {
+  readonly lanes: readonly Lane[];
+  exchanges: readonly Exchange[];
+}
+
+/** Begins a run in an idle lane, or returns null if there is none to begin now. */
+export type RunStarter = (lane: Lane, busyLanes: number) => Promise<void> | null;
+
+export class AdapterPool {
+  readonly #processes: AdapterProcess[] = [];
+  readonly #silences = new WeakMap<AdapterProcess, { answered: number; ms: number }>();
+  readonly #watch = setInterval(() => this.#checkProcesses(), watchIntervalMs);
+  #busyLanes = 0;
+  #errors: unknown[] = [];
+
+  /** The caller must `stop` the pool. */
+  constructor(private readonly options: AdapterOptions) {}
+
+  /** @throws UsageError if the adapter cannot say what it supports. */
+  async greet(): Promise<Hello> {
+    const { process, greeting } = this.#startProcess(0);
+    const [line] = await greeting;
+    if (line !== undefined) return parseAnswer(line, helloCommand) as Hello;
+    throw process.end instanceof AdapterDeath ? describeEarlyDeath(process.end) : process.end!;
+  }
+
+  /**
+   * Calls `start` for idle lanes, until all are idle and it returns null.
+   *
+   * @param laneCount - If it exceeds `processCount`, the adapter must keep `clusters` apart.
+   * @throws The first error of any run, once the others have been ended.
+   */
+  async serve(laneCount: number, processCount: number, start: RunStarter): Promise<void> {
+    const lanes = range(laneCount).map(
+      (i) => new Lane(i % processCount, Math.floor(i / processCount)),
+    );
+    const half = Math.ceil(laneCount / 2);
+    const shifts = [lanes.slice(0, half), lanes.slice(half)].map((own): Shift => ({
+      lanes: own,
+      exchanges: [],
+    }));
+
+    let isActive;
+    do {
+      isActive = false;
+      for (const shift of shifts) if (await this.#takeTurn(shift, start)) isActive = true;
+    } while (isActive);
+    if (this.#errors.length > 0) throw this.#errors.splice(0)[0];
+  }
+
+  async stop(): Promise<void> {
+    clearInterval(this.#watch);
+    await Promise.all(this.#processes.flatMap((process) => process.stop()));
+  }
+
+  /** Hands a shift its answers, and sends its next commands. Returns false if it had nothing to do. */
+  async #takeTurn(shift: Shift, start: RunStarter): Promise<boolean> {
+    const answers = new Map<Lane, string | undefined>();
+    for (const exchange of shift.exchanges) {
+      const lines = await exchange.answers;
+      exchange.lanes.forEach((lane, i) => answers.set(lane, lines[i]));
+    }
+
+    let isActive = answers.size > 0;
+    let mayStart = this.#errors.length === 0;
+    for (const lane of shift.lanes) {
+      if (lane.process !== null) this.#settle(lane, answers.get(lane));
+      else if (mayStart) mayStart = this.#startRun(lane, start);
+      isActive ||= lane.process !== null;
+    }
+
+    // Each run now goes on until it has its next command.
+    if (isActive) await nextTurn();
+    shift.exchanges = this.#send(shift.lanes);
+    return isActive;
+  }
+
+  #settle(lane: Lane, line: string | undefined): void {
+    const { command, resolve, reject } = lane.request!;
+    lane.request = null;
+    if (line === undefined) return reject(lane.process!.end);
+
+    this.options.onTraffic?.(line, "answer");
+    try {
+      resolve(parseAnswer(line, command));
+    } catch (error) {
+      reject(error);
+    }
+  }
+
+  #startRun(lane: Lane, start: RunStarter): boolean {
+    const run = start(lane, this.#busyLanes);
+    if (run === null) return false;
+
+    const last = this.#processes[lane.slot];
+    // A wrong line can arrive between two runs, and must not be forgotten with its process.
+    const isReplaceable = last?.end !== null && !(last?.end instanceof UsageError);
+    lane.process = isReplaceable ? this.#startProcess(lane.slot).process : last;
+    this.#busyLanes += 1;
+    void run
+      .catch((error: Error) => {
+        this.#errors.push(error);
+        for (const process of this.#processes) process?.abort(error);
+      })
+      .finally(() => {
+        lane.process = null;
+        this.#busyLanes -= 1;
+      });
+    return true;
+  }
+
+  #send(lanes: readonly Lane[]): Exchange[] {
+    const lanesByProcess = new Map<AdapterProcess, Lane[]>();
+    for (const lane of lanes) {
+      if (lane.process === null) continue;
+      const own = lanesByProcess.get(lane.process);
+      if (own === undefined) lanesByProcess.set(lane.process, [lane]);
+      else own.push(lane);
+    }
+
+    return Array.from(lanesByProcess, ([process, own]) => {
+      let lines = "";
+      for (const { request, cluster } of own) lines += formatCommand(request!.command, cluster);
+      this.options.onTraffic?.(lines, "command");
+      return { process, lanes: own, answers: process.exchange(lines, own.length) };
+    });
+  }
+
+  #startProcess(slot: number): { process: AdapterProcess; greeting: Promise<string[]> } {
+    const { command, onTraffic } = this.options;
+    const process = new AdapterProcess(command, (text) => onTraffic?.(text, "stderr"));
+    this.#processes[slot] = process;
+    return { process, greeting: process.exchange(formatCommand(helloCommand, 0), 1) };
+  }
+
+  /** Ends the processes that hang, and all of them once a limit is reached. */
+  #checkProcesses(): void {
+    const { limits, maxCallMs } = this.options;
+    const stopReason = limits.findStopReason();
+    this.#processes.forEach((process) => {
+      if (stopReason !== null) return process.abort(new LimitReachedError(stopReason));
+
+      // Unlike a clock, counting the checks leaves out the time for which we were suspended.
+      const { answered, isAwaited } = process;
+      const last = this.#silences.get(process);
+      const ms = isAwaited && last?.answered === answered ? last.ms + watchIntervalMs : 0;
+      this.#silences.set(process, { answered, ms });
+      const allowedMs = answered === 0 ? startFactor * maxCallMs : maxCallMs;
+      if (ms >= allowedMs) process.abortAsHung(allowedMs);
+    });
+  }
+}
+
+function describeEarlyDeath({ how, isHang, lastWords }: AdapterDeath): UsageError {
+  const problem = isHang
+    ? `the adapter ${how} to "hello". It must end each answer with a newline, and flush it.`
+    : `the adapter ${how} before it answered "hello".`;
+  if (lastWords.cause === null) return new UsageError(problem);
+  return new UsageError(`${problem} It wrote:`, ...lastWords.lines.map((line) => `  ${line}`));
+}

@@ -1,0 +1,184 @@
+/** Builds the documents of a search: the file of each failure, and the report. */
+
+import { groupBy, pick, sortBy } from "es-toolkit";
+
+import { isConfirmed, violationOf, type Failure } from "#checker/adapters/failures/investigate.ts";
+import { recordRun } from "#checker/adapters/failures/record.ts";
+import type { SavedRun } from "#checker/adapters/failures/saved-run.ts";
+import { helloSchema, type Hello, type OptionalOp } from "#checker/adapters/protocol/schema.ts";
+import {
+  fieldsByProperty,
+  propertyNames,
+  type PropertyName,
+} from "#checker/adapters/run/properties.ts";
+import type { SearchOptions, SearchResult } from "#checker/adapters/search/search.ts";
+import { toPlainLine } from "#traces/util/format.ts";
+import type { ReportedFailure, TestReport } from "./schema.ts";
+
+export function toSavedRun(
+  { run, replays, isShrunk }: Pick<Failure, "run" | "replays" | "isShrunk">,
+  command: readonly string[],
+): SavedRun {
+  const { property, message, variety, death } = run.violation!;
+  const { hello, skip, maxRounds } = run.options;
+  return {
+    format: "quorate-run",
+    version: 1,
+    property,
+    reason: toPlainLine(message),
+    variety,
+    replays: { ...replays },
+    isShrunk,
+    command,
+    hello: pick(hello, Object.keys(helloSchema.properties) as (keyof Hello)[]),
+    ...(death && { errorOutput: death.lastWords.lines }),
+    skip,
+    ...(maxRounds !== undefined && { maxRounds }),
+    ...recordRun(run),
+  };
+}
+
+/** Confirmed failures come first. Of those, one that a client would notice says more than a rule that was broken. */
+export const sortFailures = (failures: readonly Failure[]): Failure[] =>
+  sortBy(failures, [
+    (failure) => Number(!isConfirmed(failure)),
+    (failure) => propertyNames.indexOf(violationOf(failure).property),
+  ]);
+
+/** @param files - The path under which each failure is saved. */
+export function buildTestReport(
+  result: SearchResult,
+  options: SearchOptions,
+  files: ReadonlyMap<Failure, string>,
+  seconds: number,
+): TestReport {
+  const { statistics, earlyEnd } = result;
+  const { firstDifference, ...repeats } = statistics.repeats;
+  const notChecked = listNotChecked(result, options);
+  const isChecked = (name: PropertyName): boolean =>
+    notChecked.every(({ names }) => !names.includes(name)) &&
+    (name !== "ElectionRounds" || options.maxRounds !== undefined);
+
+  return {
+    format: "quorate-test-report",
+    version: 1,
+    answer: decideAnswer(result, options),
+    ...(options.maxRounds !== undefined && { maxRounds: options.maxRounds }),
+    ...pick(options, ["command", "seed"]),
+    runs: statistics.runs,
+    steps: result.steps,
+    clusterSizes: [...statistics.clusterSizes].sort(),
+    ...(earlyEnd !== null && { earlyEnd }),
+    failures: sortFailures(result.failures).map((each) => summarizeFailure(each, files.get(each))),
+    ...pick(statistics, ["exercised", "recoveries", "incidents"]),
+    messages: Object.fromEntries(statistics.messagesByType),
+    checked: propertyNames.filter(isChecked),
+    notChecked,
+    unknownFields: [...statistics.unknownFields],
+    repeats: { ...repeats, ...(firstDifference && { firstDifference: firstDifference.text }) },
+    run: { seconds: Number(seconds.toFixed(1)), jobs: options.jobs },
+  };
+}
+
+/** A search that the user's own time limit has ended is a smaller sample, but as valid as any other. */
+function decideAnswer(
+  { failures, earlyEnd, statistics }: SearchResult,
+  { maxRounds }: SearchOptions,
+): TestReport["answer"] {
+  if (failures.some(isConfirmed)) return "fail";
+  const isCutShort = earlyEnd !== null && earlyEnd !== "time";
+  const lacksRecovery = maxRounds !== undefined && statistics.recoveries.runs === 0;
+  const isVacuous = statistics.exercised.writes === 0 || lacksRecovery;
+  return failures.length > 0 || isCutShort || isVacuous ? "unknown" : "pass";
+}
+
+function summarizeFailure(failure: Failure, file: string | undefined): ReportedFailure {
+  const { property, message } = violationOf(failure);
+  return {
+    property,
+    verdict: isConfirmed(failure) ? "violated" : "unknown",
+    reason: toPlainLine(message),
+    ...pick(failure, ["runs", "foundAfter", "replays"]),
+    steps: failure.run.schedule.steps.length,
+    ...(file !== undefined && { file }),
+  };
+}
+
+type Exercise = keyof TestReport["exercised"];
+
+/** What each count needs of the adapter, and what a screen calls it. */
+export const exercises: Readonly<Record<Exercise, { noun: string; ops: readonly OptionalOp[] }>> = {
+  elections: { noun: "election", ops: [] },
+  writes: { noun: "write", ops: [] },
+  restarts: { noun: "restart", ops: [] },
+  snapshots: { noun: "snapshot", ops: ["compact"] },
+  reads: { noun: "read", ops: ["read"] },
+  membershipChanges: { noun: "membership change", ops: ["add", "remove"] },
+  transfers: { noun: "transfer", ops: ["transfer"] },
+  stalls: { noun: "stalled disk", ops: ["stall"] },
+};
+
+function listNotChecked(result: SearchResult, options: SearchOptions): TestReport["notChecked"] {
+  const gaps = [
+    ...(Object.keys(exercises) as Exercise[]).map((exercise) => ({
+      name: `${exercises[exercise].noun}s`,
+      reason: explainMissingExercise(exercise, result, options),
+    })),
+    { name: "additions of members", reason: explainMissingAdditions(result, options) },
+    ...propertyNames.map((name) => ({
+      name,
+      reason: explainMissingProperty(name, result, options),
+    })),
+  ];
+  const byReason = groupBy(
+    gaps.filter(({ reason }) => reason !== null),
+    ({ reason }) => reason!,
+  );
+  return Object.entries(byReason).map(([reason, own]) => ({
+    names: own.map(({ name }) => name),
+    reason,
+  }));
+}
+
+const leftOut = "which you left out";
+
+function explainMissingExercise(
+  exercise: Exercise,
+  { hello, statistics }: SearchResult,
+  { without }: SearchOptions,
+): string | null {
+  if (statistics.exercised[exercise] > 0) return null;
+  const { ops } = exercises[exercise];
+  const listed = ops.filter((op) => hello.ops?.includes(op));
+  if (ops.length > 0 && listed.length === 0) return "which the adapter does not list";
+
+  const moves: readonly string[] = exercise === "restarts" ? ["restart"] : listed;
+  const isLeftOut =
+    moves.length > 0 && moves.every((move) => without.some((name) => name === move));
+  return isLeftOut ? leftOut : "which no answer has shown";
+}
+
+function explainMissingAdditions(
+  { hello }: SearchResult,
+  { members }: SearchOptions,
+): string | null {
+  const needsSpares = hello.ops?.includes("add") && !hello.ops.includes("rejoin");
+  return needsSpares && members !== undefined ? "because --members leaves no spares" : null;
+}
+
+function explainMissingProperty(
+  name: PropertyName,
+  { hello, statistics, failures }: SearchResult,
+  { skip, maxRounds }: SearchOptions,
+): string | null {
+  if (skip.includes(name)) return leftOut;
+  if (failures.some((failure) => violationOf(failure).property === name)) return null;
+  if (name === "ElectionRounds" && maxRounds === undefined) return null;
+  if (name === "CommittedOnMajority" && hello.limits?.includes("own-quorums"))
+    return "because the library has its own quorums";
+
+  const missing = fieldsByProperty[name].filter((field) => !statistics.fields.has(field));
+  if (missing.length > 0) return `because no answer has "${missing[0]}"`;
+  const needsRecovery = name.startsWith("Eventually") || name === "ElectionRounds";
+  return needsRecovery && statistics.recoveries.runs === 0 ? "because no run has recovered" : null;
+}

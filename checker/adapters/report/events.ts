@@ -1,0 +1,227 @@
+/**
+ * Tells a run as a few events. A shrunk run still has many steps that only carry a message from one member to
+ * the next. An election of six steps becomes one event, and a step that changes nothing joins the next one that does:
+ *
+ *     3 times out, and wins term 2 with 1
+ *     a client writes 1 at 3
+ *     3 sends Heartbeat; 2 gets Append from 3 (entries 2), and applies write 1
+ */
+
+import { compact, uniq } from "es-toolkit";
+
+import type { Outcome, SavedState, SavedStep } from "#checker/adapters/failures/saved-run.ts";
+import { formatCountWithNoun, formatList, toPlainLine, truncate } from "#traces/util/format.ts";
+
+/** The state of each member, by its name. */
+export type States = ReadonlyMap<string, SavedState>;
+
+/** A step, with the states around it. */
+export interface PlacedStep extends SavedStep {
+  readonly before: States;
+  readonly after: States;
+}
+
+export interface RunEvent {
+  readonly text: string;
+  readonly steps: readonly PlacedStep[];
+}
+
+const maxNoteLength = 70;
+
+/** A member that hides its log, as while its disk is stalled, is shown with the last one that it reported. */
+export function applyOutcomes(states: States, outcomes: readonly Outcome[]): States {
+  const after = new Map(states);
+  for (const { member, state } of outcomes)
+    if (state) after.set(String(member), { ...states.get(String(member)), ...state });
+  return after;
+}
+
+export function placeSteps(start: States, steps: readonly SavedStep[]): PlacedStep[] {
+  let before = start;
+  return steps.map((step) => {
+    const placed = { ...step, before, after: applyOutcomes(before, step.outcomes) };
+    before = placed.after;
+    return placed;
+  });
+}
+
+export function listEvents(steps: readonly PlacedStep[]): RunEvent[] {
+  const events: RunEvent[] = [];
+  let idle: PlacedStep[] = [];
+  for (let i = 0; i < steps.length; i += 1) {
+    const step = steps[i]!;
+    const election = findElection(steps, i);
+    if (election !== null) {
+      events.push({ text: describeElection(election), steps: [...idle, ...election] });
+      i += election.length - 1;
+      idle = [];
+      continue;
+    }
+
+    const delay = describeDelay(step, steps, events);
+    if (isIdle(step) && delay === null && i < steps.length - 1) {
+      idle.push(step);
+      continue;
+    }
+    const causes = uniq(idle.filter(isTimerThatSends).map((each) => describeAction(each)));
+    const text = [...causes.slice(-2), describeStep(step, delay)].join("; ");
+    events.push({ text, steps: [...idle, step] });
+    idle = [];
+  }
+  return events;
+}
+
+const isTimer = ({ op }: SavedStep): boolean => op === "timeout" || op === "tick";
+
+const listSent = ({ outcomes }: SavedStep) => outcomes.flatMap(({ sent }) => sent ?? []);
+
+const isTimerThatSends = (step: SavedStep): boolean => isTimer(step) && listSent(step).length > 0;
+
+export const isIdle = (step: SavedStep): boolean =>
+  (isTimer(step) || step.op === "deliver" || step.op === "disconnect") &&
+  step.outcomes.every(({ state, acked, refused, reads }) => !(state ?? acked ?? refused ?? reads));
+
+export const stateBefore = ({ before, member }: PlacedStep) => before.get(String(member))!;
+export const stateAfter = ({ after, member }: PlacedStep) => after.get(String(member))!;
+
+export const isElected = (step: PlacedStep): boolean =>
+  stateAfter(step).leader &&
+  (!stateBefore(step).leader || stateAfter(step).term !== stateBefore(step).term);
+
+/** Returns the steps from a timeout to the victory, if only that election's own messages arrive in between, each once. */
+function findElection(steps: readonly PlacedStep[], start: number): PlacedStep[] | null {
+  const timeout = steps[start]!;
+  if (!isTimer(timeout) || stateBefore(timeout).leader) return null;
+
+  const election: PlacedStep[] = [];
+  for (const step of steps.slice(start)) {
+    const isConsequence = election.some(({ id }) => id === step.message?.cause);
+    if (step !== timeout && (!isConsequence || isDuplicate(step, election))) return null;
+    election.push(step);
+    if (step.member === timeout.member && isElected(step)) return election;
+  }
+  return null;
+}
+
+function describeElection(election: readonly PlacedStep[]): string {
+  const last = election.at(-1)!;
+  const answers = election.filter(({ member }) => member === last.member);
+  const voters = uniq(answers.flatMap(({ message }) => message?.from ?? [])).sort();
+  const { term } = stateAfter(last);
+  const prize = term === undefined ? "the election" : `term ${term}`;
+  const help = voters.length === 0 ? "alone" : `with ${formatList(voters.map(String))}`;
+  return `${last.member} times out, and wins ${prize} ${help}`;
+}
+
+const isDuplicate = ({ id, member, message }: SavedStep, steps: readonly SavedStep[]): boolean =>
+  steps.some(
+    (earlier) =>
+      earlier.id < id &&
+      earlier.member === member &&
+      earlier.message?.cause === message?.cause &&
+      earlier.message?.from === message?.from &&
+      earlier.message?.type === message?.type &&
+      earlier.message?.nth === message?.nth,
+  );
+
+/** Says that a message arrives again, or after other events have overtaken it. Such a step is never idle. */
+function describeDelay(
+  step: PlacedStep,
+  steps: readonly PlacedStep[],
+  events: readonly RunEvent[],
+): string | null {
+  const { message } = step;
+  if (message === undefined) return null;
+  if (isDuplicate(step, steps)) return "again";
+
+  const origin = events.findIndex((event) => event.steps.some(({ id }) => id === message.cause));
+  const sender = events[origin]?.steps.find(({ id }) => id === message.cause);
+  const isStale = sender && stateAfter(sender).term! < stateBefore(step).term!;
+  return origin !== -1 && (isStale || origin < events.length - 3)
+    ? `late, from event ${origin + 1}`
+    : null;
+}
+
+/** Words one step, with what a reader would not see in the members' states. */
+export function describeStep(step: PlacedStep, delay: string | null = null): string {
+  const effects =
+    step.outcomes.length === 0 && step.op !== "disconnect" ? ["panics"] : listEffects(step);
+  if (effects.length === 0 && step.op === "deliver" && isIdle(step))
+    effects.push(...listReplies(step));
+  const action = describeAction(step, delay);
+  if (effects.length === 0) return action;
+  const isSubject = action.startsWith(`${step.member} `);
+  return `${action}, ${isSubject ? "and" : "which"} ${formatList(effects)}`;
+}
+
+function describeAction(step: PlacedStep, delay: string | null = null): string {
+  const { op, member, arg, message } = step;
+  switch (op) {
+    case "deliver": {
+      const details = compact([delay, message!.note && truncate(message!.note, maxNoteLength)]);
+      const arrival = `${member} gets ${toPlainLine(message!.type)} from ${message!.from}`;
+      return details.length === 0 ? arrival : `${arrival} (${details.join("; ")})`;
+    }
+    case "timeout":
+    case "tick":
+      return describeTimer(step);
+    case "propose":
+      return `a client writes ${arg} at ${member}`;
+    case "read":
+      return `a client reads at ${member}`;
+    case "restart":
+      return `${member} restarts`;
+    case "compact":
+      return `${member} compacts its log`;
+    case "add":
+    case "remove":
+      return `${member} is asked to ${op} ${arg}`;
+    case "transfer":
+      return `${member} is asked to hand over to ${arg}`;
+    case "stall":
+      return `the disk of ${member} stalls`;
+    case "sync":
+      return `the disk of ${member} completes its writes`;
+    case "disconnect":
+      return `the connection between ${member} and ${arg} breaks`;
+  }
+}
+
+function describeTimer(step: PlacedStep): string {
+  const { op, member, arg } = step;
+  const types = uniq(listSent(step).map(({ type }) => toPlainLine(type)));
+  if (types.length > 0 && stateBefore(step).leader) return `${member} sends ${formatList(types)}`;
+  if (types.length > 0 || op === "timeout") return `${member} times out`;
+  return `${member} waits for ${formatCountWithNoun(arg, "tick")}`;
+}
+
+/** A delivery that leaves the table as it was must still show what it has caused. */
+function listReplies(step: PlacedStep): string[] {
+  const types = uniq(listSent(step).map(({ type }) => toPlainLine(type)));
+  return types.length === 0 ? [] : [`sends ${formatList(types)}`];
+}
+
+function listEffects(step: PlacedStep): string[] {
+  const [before, after] = [stateBefore(step), stateAfter(step)];
+  const {
+    acked = [],
+    refused = [],
+    reads = [],
+  } = step.outcomes.find(({ member }) => member === step.member) ?? {};
+  const applied = after.applied.filter((write, i) => write !== before.applied[i]);
+  const onlyApplied = applied.filter((write) => !acked.includes(write));
+
+  return compact([
+    isElected(step) && (after.term === undefined ? "is elected" : `wins term ${after.term}`),
+    before.leader && !after.leader && step.op !== "restart" && "steps down",
+    step.op !== "restart" && onlyApplied.length > 0 && `applies ${nameWrites(onlyApplied)}`,
+    acked.length > 0 && `acknowledges ${nameWrites(acked)}`,
+    refused.length > 0 && `refuses ${nameWrites(refused)}`,
+    ...uniq(
+      reads.map(([, length]) => `answers a read with ${formatCountWithNoun(length!, "write")}`),
+    ),
+  ]);
+}
+
+const nameWrites = (writes: readonly number[]): string =>
+  `${writes.length === 1 ? "write" : "writes"} ${formatList(writes.map(String))}`;

@@ -1,0 +1,83 @@
+/** Defines the report of `quorate test`. Its screen, its page and its JUnit XML show nothing else, but for the runs. */
+
+import Type from "typebox";
+
+import { propertySchema, replaysSchema } from "#checker/adapters/failures/saved-run.ts";
+import {
+  countSchema,
+  createDocumentSchema,
+  runTimingsSchema,
+  strictObject,
+  stringEnum,
+  type InferReadonly,
+} from "#traces/format/shared-types.ts";
+
+const textsSchema = Type.Array(Type.String());
+
+/** The most elections, and the most ticks until the lasting leader was elected, in this many recoveries. */
+const worstCaseFields = { runs: countSchema, elections: countSchema, ticks: countSchema };
+
+const failureSchema = strictObject({
+  property: propertySchema,
+  /** It is "unknown" if no replay has shown the failure again. */
+  verdict: stringEnum("violated", "unknown"),
+  reason: Type.String(),
+  /** The number of runs that ended in it, and the steps that the search had taken when the first did. */
+  runs: countSchema,
+  foundAfter: countSchema,
+  replays: replaysSchema,
+  /** The length of the saved run, and its path. */
+  steps: countSchema,
+  file: Type.Optional(Type.String()),
+});
+export type ReportedFailure = InferReadonly<typeof failureSchema>;
+
+export const testReportSchema = createDocumentSchema(
+  "quorate-test-report",
+  "The result of quorate test: what a random search has found in a library's real code.",
+  {
+    /** "pass" means that no violation was found. */
+    answer: stringEnum("pass", "fail", "unknown"),
+    command: textsSchema,
+    seed: countSchema,
+    maxRounds: Type.Optional(countSchema),
+    runs: countSchema,
+    steps: countSchema,
+    clusterSizes: Type.Array(countSchema),
+    /** Why the search has ended before its last step, if it has. */
+    earlyEnd: Type.Optional(
+      stringEnum("first", "time", "interrupted", "memory", "ended", "hang", "deaths"),
+    ),
+    failures: Type.Array(failureSchema),
+    exercised: strictObject({
+      elections: countSchema,
+      writes: countSchema,
+      restarts: countSchema,
+      snapshots: countSchema,
+      reads: countSchema,
+      membershipChanges: countSchema,
+      transfers: countSchema,
+      stalls: countSchema,
+    }),
+    /** The number of messages of each type that were sent. */
+    messages: Type.Record(Type.String(), countSchema),
+    recoveries: strictObject(worstCaseFields),
+    /** The recoveries after a follower was cut off and returned, and in how many the leader was deposed. */
+    incidents: strictObject({ ...worstCaseFields, deposed: countSchema }),
+    /** The properties that were checked. */
+    checked: Type.Array(propertySchema),
+    /** Properties, faults and requests that were left out, with the reason. */
+    notChecked: Type.Array(strictObject({ names: textsSchema, reason: Type.String() })),
+    /** Fields of the answers that the protocol does not have. */
+    unknownFields: textsSchema,
+    /** Some runs without a failure are repeated, to see whether the adapter is deterministic. */
+    repeats: strictObject({
+      runs: countSchema,
+      differing: countSchema,
+      firstDifference: Type.Optional(Type.String()),
+    }),
+    run: runTimingsSchema,
+  },
+  1,
+);
+export type TestReport = InferReadonly<typeof testReportSchema>;

@@ -1,0 +1,149 @@
+/** The sentences that the screen, the page and the JUnit XML of a search share. */
+
+import { compact } from "es-toolkit";
+
+import type { Replays, SavedRun } from "#checker/adapters/failures/saved-run.ts";
+import {
+  endSentence,
+  formatCountWithNoun,
+  formatDuration,
+  formatList,
+  formatWithThousandsSeparators,
+  quoteForShell,
+  toPlainLine,
+  truncate,
+} from "#traces/util/format.ts";
+import { exercises } from "./documents.ts";
+import type { TestReport } from "./schema.ts";
+
+const maxReasonLength = 300;
+/** Most runs of a working adapter apply a write, so this many without one are no chance. */
+const minRunsWithoutWrite = 10;
+
+/** Formats a count such as "4,120 elections". */
+export const formatAmount = (count: number, noun: string): string =>
+  `${formatWithThousandsSeparators(count)} ${noun}${count === 1 ? "" : "s"}`;
+
+export const showCommand = (command: readonly string[]): string => toPlainLine(command.join(" "));
+
+/** Returns the command that repeats a failure. An argument that no shell would take as it is gets a placeholder. */
+export function formatReplayCommand(file: string, command: readonly string[]): string {
+  const words = command.map((word) => quoteForShell(toPlainLine(word)));
+  const isExact = command.every((word, i) => [word, `"${word}"`].includes(words[i]!));
+  return `npx quorate replay ${quoteForShell(toPlainLine(file))} -- ${isExact ? words.join(" ") : "COMMAND"}`;
+}
+
+/** For example: "StateMachineSafety: member 3 applied …. It happened again in 10 of 10 replays." */
+export function describeFailure({
+  property,
+  reason,
+  replays,
+}: Pick<SavedRun, "property" | "reason" | "replays">): string {
+  return `${property}: ${endSentence(truncate(reason, maxReasonLength))} ${describeReplays(replays)}`;
+}
+
+function describeReplays({ count, reproduced }: Replays): string {
+  if (count === 0) return "The search ended before that could be repeated.";
+  const replays = formatCountWithNoun(count, "replay");
+  if (reproduced === 0) return `That did not happen again in ${replays}.`;
+  return `It happened again in ${reproduced} of ${replays}.`;
+}
+
+const describeSize = ({ runs, steps }: TestReport): string =>
+  `${formatAmount(runs, "random run")} (${formatAmount(steps, "step")})`;
+
+/** The first sentence, without the word PASS, FAIL or UNKNOWN. */
+export function stateHeadline(report: TestReport): string {
+  const { answer, failures, earlyEnd, command, exercised } = report;
+  if (failures[0] !== undefined) return describeFailure(failures[0]);
+
+  const runs = `${describeSize(report)} of ${showCommand(command)}`;
+  if (answer === "pass") return `No violation found in ${runs}.`;
+  if (earlyEnd !== undefined && earlyEnd !== "time")
+    return `The search ended early, after ${runs}. It had found no violation.`;
+  if (exercised.writes === 0)
+    return `No write was applied in ${runs}, so nearly nothing was checked.`;
+  return `No recovery was completed in ${runs}, so --max-rounds was not checked.`;
+}
+
+/** What the search has covered, as texts under their labels. */
+export function listCoverage(report: TestReport): Record<string, string[]> {
+  const counts = Object.entries(report.exercised)
+    .filter(([, count]) => count > 0)
+    .map(([name, count]) => formatAmount(count, exercises[name as keyof typeof exercises].noun));
+  return {
+    Exercised: counts.length === 0 ? [] : [counts.join(", ")],
+    Recovery: describeRecoveries(report),
+    Rejoin: describeIncidents(report),
+    "Not checked": report.notChecked.map(({ names, reason }) => `${formatList(names)}, ${reason}`),
+    Adapter: listAdapterRemarks(report),
+  };
+}
+
+function describeWorstCase(report: TestReport, { elections, ticks }: TestReport["recoveries"]) {
+  const time = formatAmount(ticks, "tick");
+  // Elections are counted by the terms that they begin.
+  const hasTerms = report.notChecked.every(({ reason }) => !reason.includes('"term"'));
+  return hasTerms ? `${formatAmount(elections, "election")} and ${time}` : time;
+}
+
+function describeRecoveries(report: TestReport): string[] {
+  const { recoveries } = report;
+  if (recoveries.runs === 0) return [];
+  const count = formatWithThousandsSeparators(recoveries.runs);
+  return [
+    `at most ${describeWorstCase(report, recoveries)} after the last fault, in ${count} ${recoveries.runs === 1 ? "recovery" : "recoveries"}`,
+  ];
+}
+
+function describeIncidents(report: TestReport): string[] {
+  const { incidents } = report;
+  if (incidents.runs === 0) return [];
+  const subject = "a follower that was cut off and returned";
+  const tries = `${formatWithThousandsSeparators(incidents.runs)} ${incidents.runs === 1 ? "try" : "tries"}`;
+  if (incidents.deposed === 0) return [`${subject} never deposed the leader, in ${tries}`];
+  const deposed = formatWithThousandsSeparators(incidents.deposed);
+  return [
+    `${subject} deposed the leader in ${deposed} of ${tries}, which cost at most ${describeWorstCase(report, incidents)}`,
+  ];
+}
+
+function listAdapterRemarks({
+  repeats,
+  unknownFields,
+  exercised,
+  failures,
+  runs,
+}: TestReport): string[] {
+  const fields = formatList(unknownFields.map((name) => `"${toPlainLine(name)}"`));
+  return compact([
+    exercised.writes === 0 &&
+      runs >= minRunsWithoutWrite &&
+      failures.length > 0 &&
+      "no run has applied a write, so suspect the adapter before the library",
+    repeats.differing > 0 &&
+      `not deterministic: ${repeats.differing} of ${repeats.runs} repeated runs went differently, so a failure may be hard to repeat (first: ${repeats.firstDifference})`,
+    unknownFields.length > 0 && `its answers have ${fields}, which the protocol does not know`,
+  ]);
+}
+
+const earlyEnds: Readonly<Record<NonNullable<TestReport["earlyEnd"]>, string>> = {
+  first: "It stopped at the first failure.",
+  time: "It stopped at --max-seconds.",
+  interrupted: "It was interrupted.",
+  memory: "It ran out of memory.",
+  ended: "It was ended.",
+  hang: "It stopped because the adapter hangs.",
+  deaths: "It stopped because the adapter keeps dying.",
+};
+
+/** For example: "912 random runs, 300,000 steps, with 3 to 5 members, in 24 s." */
+export function describeSearch({ runs, steps, clusterSizes, earlyEnd, run }: TestReport): string[] {
+  const [least, most] = [clusterSizes[0] ?? 0, clusterSizes.at(-1) ?? 0];
+  const isRange = clusterSizes.length > 2 && most - least === clusterSizes.length - 1;
+  const sizes = isRange ? `${least} to ${most}` : formatList(clusterSizes.map(String), "or");
+  const members = `${sizes} ${most === 1 ? "member" : "members"}`;
+  const size = `${formatAmount(runs, "random run")}, ${formatAmount(steps, "step")}`;
+  const sentence = `${size}, with ${members}, in ${formatDuration(1000 * Number(run["seconds"]))}.`;
+  return earlyEnd === undefined ? [sentence] : [sentence, earlyEnds[earlyEnd]];
+}

@@ -1,0 +1,64 @@
+/** The properties that a run of an adapter checks. One that means the same as one of the model has its name. */
+
+import type { LastWords } from "#checker/adapters/protocol/last-words.ts";
+
+/**
+ * The optional fields of an answer without which each property cannot be checked. A screen lists failures in
+ * this order, which begins with what a client would notice.
+ */
+export const fieldsByProperty = {
+  StateMachineSafety: [],
+  AckedWritesSurvive: ["acked"],
+  LinearizableReads: ["reads", "acked"],
+  RefusedWritesVanish: ["refused"],
+  OnlyProposedValues: [],
+  AppliedNeverShrinks: [],
+  ElectionSafety: ["term"],
+  LeaderCompleteness: ["term", "log", "commit"],
+  CommittedOnMajority: ["term", "log", "commit"],
+  LogMatching: ["term", "log"],
+  TermMonotonic: ["term"],
+  NoPanic: [],
+  EventuallyRecovers: [],
+  EventuallyStableLeader: [],
+  ElectionRounds: ["term"],
+} as const;
+
+export type PropertyName = keyof typeof fieldsByProperty;
+export type OptionalField = (typeof fieldsByProperty)[PropertyName][number];
+export const propertyNames = Object.keys(fieldsByProperty) as PropertyName[];
+
+/** Ends a run. Its message is a clause that says what happened. */
+export class Violation extends Error {
+  /** Set if the adapter's process has died. */
+  death: { readonly isHang: boolean; readonly lastWords: LastWords } | undefined;
+
+  /** @param variety - Tells different failures of one property apart, such as two panics. */
+  constructor(
+    readonly property: PropertyName,
+    reason: string,
+    readonly variety = "",
+  ) {
+    super(reason);
+  }
+
+  /** Whether the cluster has failed to do something in time, so that no single step shows the violation. */
+  get isStuck(): boolean {
+    return this.property === "EventuallyRecovers" || this.property === "EventuallyStableLeader";
+  }
+
+  /** Two violations with the same key count as one failure. */
+  get key(): string {
+    return `${this.property} ${this.variety}`;
+  }
+}
+
+/** Two panics are the same if their texts differ only in numbers, addresses and lists of those. */
+export const classifyPanic = (text: string): string =>
+  text
+    .replaceAll(/0x[\da-f]+|\b[\da-f-]{8,}\b|-?\d+/gi, "N")
+    .replaceAll(/N([\s,]+N)+/g, "N")
+    .slice(0, 200);
+
+/** Reports a violation. It returns only if the user has left the property out. */
+export type Fail = (property: PropertyName, reason: string, variety?: string) => void;

@@ -1,0 +1,157 @@
+/**
+ * Checks the terms, leaders and logs that an adapter reports. It converts each answer into a member as the
+ * model's invariants see it, so those decide, and word the reason.
+ */
+
+import { History } from "#checker/core/properties/history.ts";
+import {
+  formatInvariantFailure,
+  type InvariantFailure,
+} from "#checker/core/properties/invariant-failure.ts";
+import {
+  electionSafetyInvariant,
+  leaderCompletenessInvariant,
+  logMatchingInvariant,
+  stateMachineSafetyInvariant,
+  termMonotonicInvariant,
+  type ClusterInvariant,
+} from "#checker/core/properties/invariants.ts";
+import type { ObservableMemberState } from "#model/cluster/member.ts";
+import { noNode, type LogIndex, type NodeId, type Term } from "#model/raft/ids.ts";
+import type { LogEntryRun, RaftLog } from "#model/raft/node.ts";
+import { lastIndexOf, termAt, type MemberState, type ReportedLog } from "./member-state.ts";
+import type { Fail, PropertyName } from "./properties.ts";
+import type { StepOp } from "./schedule.ts";
+
+type NamedInvariant = ClusterInvariant & { readonly name: PropertyName };
+
+const emptyLog = toRaftLog({ first: 1, terms: [] });
+
+export class RaftChecks {
+  /** The last entry that any member is known to have committed. */
+  lastCommitted: { readonly index: number; readonly term: number } | null = null;
+
+  readonly #histories = new Map<NamedInvariant, History>();
+  /** Each member when it last reported its log. */
+  readonly #observed: (ObservableMemberState | undefined)[] = [];
+  /** The latest term in which each member has sent something while its disk worked. */
+  readonly #announcedTerms: (number | undefined)[] = [];
+
+  constructor(private readonly fail: Fail) {}
+
+  /** @param hasAnnounced - Whether the member has sent a message, and its disk is not stalled. */
+  check(op: StepOp, id: number, before: MemberState, after: MemberState, hasAnnounced: boolean) {
+    const { term } = after;
+    if (term === undefined) return;
+
+    // A restart may forget a term that nobody has heard of.
+    const floor = op === "restart" ? this.#announcedTerms[id] : before.term;
+    if (floor !== undefined && term < floor) {
+      const earlier = observe(id, { ...after, term: floor }, emptyLog);
+      this.#checkTransition(termMonotonicInvariant, earlier, observe(id, after, emptyLog));
+    }
+    if (hasAnnounced) this.#announcedTerms[id] = term;
+
+    const hasNewRole = after.isLeader !== before.isLeader || term !== before.term;
+    if (hasNewRole && after.isLeader)
+      this.#extend(electionSafetyInvariant, null, observe(id, after, emptyLog));
+    if (hasNewRole || after.log !== before.log || after.commit !== before.commit)
+      this.#checkLog(id, before, after);
+  }
+
+  /** Tests whether a log is known to lack the last committed entry. */
+  lacksCommitted(log: ReportedLog | undefined): boolean {
+    if (log === undefined || this.lastCommitted === null) return false;
+    const { index, term } = this.lastCommitted;
+    return index >= log.first && termAt(log, index) !== term;
+  }
+
+  /** @param voters - The states of a membership that has never changed. */
+  checkMajority(voters: readonly MemberState[]): void {
+    let lacking = 0;
+    for (const { log } of voters) if (this.lacksCommitted(log)) lacking += 1;
+    if (2 * lacking < voters.length) return;
+    const { index, term } = this.lastCommitted!;
+    this.fail(
+      "CommittedOnMajority",
+      `entry ${index} of term ${term} is committed, but only ${voters.length - lacking} of ${voters.length} voters have it`,
+    );
+  }
+
+  #checkLog(id: number, before: MemberState, after: MemberState): void {
+    const last = this.#observed[id] ?? null;
+    const { log, commit } = after;
+    if (log === undefined) {
+      // A leader whose log is hidden may go on appending, so its last log says nothing about its own term.
+      if (last?.role !== "leader") return;
+      this.#observed[id] = { ...last, role: "follower" };
+      this.#extend(leaderCompletenessInvariant, last, this.#observed[id]);
+      return;
+    }
+
+    const member = observe(id, after, log === before.log ? last!.log : toRaftLog(log));
+    this.#observed[id] = member;
+    // Without the state before, no entry counts as new. A leader may report one only after it has sent it.
+    if (log !== before.log) this.#extend(logMatchingInvariant, null, member);
+    if (commit === undefined) return;
+
+    if (commit > lastIndexOf(log))
+      this.#checkTransition(stateMachineSafetyInvariant, observe(id, after, emptyLog, 0), member);
+    this.#extend(stateMachineSafetyInvariant, last, member);
+    this.#extend(leaderCompletenessInvariant, last, member);
+
+    const term = termAt(log, commit);
+    if (term !== undefined && commit > (this.lastCommitted?.index ?? 0))
+      this.lastCommitted = { index: commit, term };
+  }
+
+  #extend(
+    invariant: NamedInvariant,
+    before: ObservableMemberState | null,
+    after: ObservableMemberState,
+  ): void {
+    const past = this.#histories.get(invariant) ?? History.begin([invariant], []);
+    const history = past.extend([{ before, after, sent: [] }]);
+    this.#histories.set(invariant, history);
+    this.#report(invariant, history.violations.get(invariant.history!) ?? null);
+  }
+
+  #checkTransition(
+    invariant: NamedInvariant,
+    before: ObservableMemberState,
+    after: ObservableMemberState,
+  ): void {
+    this.#report(invariant, invariant.checkTransition!(before, after));
+  }
+
+  #report({ name }: NamedInvariant, failure: InvariantFailure | string | null): void {
+    if (failure !== null) this.fail(name, formatInvariantFailure(failure));
+  }
+}
+
+const observe = (
+  id: number,
+  state: MemberState,
+  log: RaftLog,
+  commit = state.commit ?? 0,
+): ObservableMemberState => ({
+  id: id as NodeId,
+  up: true,
+  role: state.isLeader ? "leader" : "follower",
+  term: state.term as Term,
+  vote: noNode,
+  commit: commit as LogIndex,
+  log,
+  panic: null,
+});
+
+/** The first entry becomes the compaction point, which the invariants compare like any other entry. */
+function toRaftLog({ first, terms }: ReportedLog): RaftLog {
+  const toRun = (term: number, last: number) => ({ term, last }) as LogEntryRun;
+  if (terms.length === 0) return { base: toRun(0, first - 1), runs: [] };
+
+  const runs: LogEntryRun[] = [];
+  for (let i = 1; i < terms.length; i += 1)
+    if (i + 1 === terms.length || terms[i + 1] !== terms[i]) runs.push(toRun(terms[i]!, first + i));
+  return { base: toRun(terms[0]!, first), runs };
+}

@@ -1,0 +1,322 @@
+/**
+ * Ends the faults of a run, and demands that the cluster recovers: it elects a leader, commits a new write,
+ * and all running voters apply it. It then gets some *tasks*, such as a read or a transfer.
+ *
+ * A client asks each new leader at once, and again after every election timeout. Nothing that takes time is
+ * demanded of the first attempt, so only a cluster that is stuck can fail.
+ */
+
+import { Random, sometimes } from "#checker/methods/random.ts";
+import { formatCountWithNoun, formatList } from "#traces/util/format.ts";
+import { CalmCluster, drawSeed } from "./calm-cluster.ts";
+import type { RecoveryCost, RecoveryRecord, Run } from "./run.ts";
+import type { RecoveryPlan, StepOp, TaskName } from "./schedule.ts";
+
+/** Something that the cluster must achieve while it has a leader. */
+interface Goal {
+  /** Tells this failure from those of other goals. */
+  readonly name: string;
+  readonly isReached: () => boolean;
+  /** Makes a request of the leader. */
+  readonly ask?: () => Promise<void>;
+  /** Says what is missing, as a clause. */
+  readonly describeLack: () => string;
+}
+
+/** A leader that has been deposed without a fault must then last for this many election timeouts. */
+const stableTimeouts = 5;
+
+/** Long enough for any follower to campaign twice, so that its term is ahead of the others'. */
+const cutOffTimeouts = 2;
+
+export async function recover(run: Run, plan: RecoveryPlan): Promise<void> {
+  const record: RecoveryRecord = { plan, start: run.steps.length, marks: [] };
+  run.recovery = record;
+  await new Recovery(run, record).perform();
+}
+
+class Recovery {
+  readonly #cluster: CalmCluster;
+  readonly #random: Random;
+
+  constructor(
+    private readonly run: Run,
+    private readonly record: RecoveryRecord,
+  ) {
+    const { seed, down } = record.plan;
+    this.#random = new Random(seed);
+    const running = run.members.filter((id) => !down.includes(id));
+    this.#cluster = new CalmCluster(run, this.#random, running);
+  }
+
+  async perform(): Promise<void> {
+    const { run, record } = this;
+    // A stream cannot lose a message unnoticed.
+    if (run.network.kind !== "stream") run.network.inFlight = [];
+    for (const member of [...run.stalled]) await this.#act("sync", member);
+
+    const cost = await this.#settle();
+    if (cost === null) return;
+    record.cost = cost;
+    this.#limitRounds(cost, "once the faults had stopped");
+
+    for (const task of record.plan.tasks) if (!(await this.#performTask(task))) return;
+  }
+
+  /** This and the tasks return false if the cluster is stuck, but the user has excused that. */
+  #performTask(task: TaskName): Promise<boolean> {
+    switch (task) {
+      case "stay":
+        return this.#keepLeader();
+      case "read":
+        return this.#read();
+      case "change":
+        return this.#changeMembers();
+      case "transfer":
+        return this.#transfer();
+      case "incident":
+        return this.#stageIncident();
+    }
+  }
+
+  /** Waits for a leader whose write all voters apply, and returns what that took. */
+  async #settle(): Promise<RecoveryCost | null> {
+    const cluster = this.#cluster;
+    const [start, campaigns] = [cluster.now, this.run.campaigns];
+    await cluster.tick();
+    if (!(await this.#write())) return null;
+    const ticks = Math.max(0, cluster.leaderSince - start);
+    return { elections: this.run.campaigns - campaigns, ticks };
+  }
+
+  #limitRounds({ elections }: RecoveryCost, when: string): void {
+    const { maxRounds = Infinity } = this.run.options;
+    if (elections > maxRounds)
+      this.run.fail(
+        "ElectionRounds",
+        `${when}, the recovery took ${formatCountWithNoun(elections, "election")}, and the limit is ${maxRounds}`,
+      );
+  }
+
+  async #write(): Promise<boolean> {
+    const { run } = this;
+    const cluster = this.#cluster;
+    const first = run.nextRequest;
+    const hasWrite = (id: number): boolean => run.states[id]!.applied.some((each) => each >= first);
+
+    const isCommitted = await this.#achieve({
+      name: "write",
+      isReached: () => hasWrite(cluster.leader),
+      ask: () => this.#act("propose", cluster.leader, run.nextRequest),
+      describeLack: () => "no new write is applied",
+    });
+    if (!isCommitted) return false;
+
+    const listLaggards = (): number[] => cluster.running.filter((id) => !hasWrite(id));
+    return this.#achieve({
+      name: "catch up",
+      isReached: () => {
+        if (hasWrite(cluster.leader)) this.#runOnlyVoters();
+        return listLaggards().length === 0;
+      },
+      describeLack: () => `a new write is not applied by ${nameMembers(listLaggards())}`,
+    });
+  }
+
+  /** The membership is settled, so an operator would switch off whoever is not part of it. */
+  #runOnlyVoters(): void {
+    const { leader } = this.#cluster;
+    const voters = this.run.votersOf(leader);
+    this.#cluster.running = this.run.members.filter(
+      (id) => !this.record.plan.down.includes(id) && (id === leader || voters.includes(id)),
+    );
+  }
+
+  /** A library may hand over once, for example to a preferred leader. But some leader must last. */
+  async #keepLeader(): Promise<boolean> {
+    const cluster = this.#cluster;
+    const { electionTicks } = cluster;
+    const start = cluster.now;
+    const { patience } = this.run.options;
+
+    while (cluster.now - start < (patience + stableTimeouts) * electionTicks) {
+      await cluster.tick();
+      const reign = cluster.leader === 0 ? 0 : cluster.now - Math.max(start, cluster.leaderSince);
+      const neededTimeouts = cluster.leaderSince <= start ? 1 : stableTimeouts;
+      if (reign > neededTimeouts * electionTicks) return true;
+    }
+    this.run.fail(
+      "EventuallyStableLeader",
+      `without any fault, no leader lasts for ${stableTimeouts} election timeouts, within ${patience}`,
+    );
+    return false;
+  }
+
+  #read(): Promise<boolean> {
+    const { run } = this;
+    const first = run.nextRequest;
+    return this.#achieve({
+      name: "read",
+      isReached: () => run.clients.lastAnsweredRead >= first,
+      ask: () => this.#act("read", this.#cluster.leader, run.nextRequest),
+      describeLack: () => "no read is answered",
+    });
+  }
+
+  async #transfer(): Promise<boolean> {
+    const cluster = this.#cluster;
+    const { running, leader } = cluster;
+    const heirs = running.filter((id) => id !== leader && this.run.votersOf(leader).includes(id));
+    if (heirs.length === 0) return true;
+
+    const heir = this.#random.pick(heirs);
+    const start = this.run.observations.length;
+    const hasLed = (): boolean =>
+      this.run.observations
+        .slice(start)
+        .some((each) => each.member === heir && each.after.isLeader);
+    const isTransferred = await this.#achieve({
+      name: "transfer",
+      isReached: hasLed,
+      ask: () => this.#act("transfer", cluster.leader, heir),
+      describeLack: () => `no transfer to member ${heir} succeeds`,
+    });
+    return isTransferred && this.#write();
+  }
+
+  async #changeMembers(): Promise<boolean> {
+    const { run } = this;
+    const cluster = this.#cluster;
+    const change = this.#pickChange();
+    if (change === null) return true;
+
+    const { op, target } = change;
+    if (op === "add") cluster.running = [...cluster.running, target];
+    const isChanged = await this.#achieve({
+      name: "change",
+      isReached: () => run.votersOf(cluster.leader).includes(target) === (op === "add"),
+      ask: () => this.#act(op, cluster.leader, target),
+      describeLack: () => `no request to ${op} member ${target} succeeds`,
+    });
+    return isChanged && this.#write();
+  }
+
+  /** Picks a spare to add, or else a follower to remove from three or more voters. */
+  #pickChange(): { op: "add" | "remove"; target: number } | null {
+    const { run } = this;
+    const { leader, running } = this.#cluster;
+    const { ops } = run.options.hello;
+    if (this.record.plan.down.length > 0 || run.states[leader]!.voters === undefined) return null;
+
+    const spare = run.members.find((id) => !running.includes(id) && !run.removed.has(id));
+    if (spare !== undefined && ops?.includes("add")) return { op: "add", target: spare };
+    if (!ops?.includes("remove") || run.votersOf(leader).length < 3) return null;
+    return { op: "remove", target: this.#random.pick(running.filter((id) => id !== leader)) };
+  }
+
+  /** The incident: a follower is cut off and campaigns, while the others may go on writing. Then it returns. */
+  async #stageIncident(): Promise<boolean> {
+    const { run } = this;
+    const cluster = this.#cluster;
+    const { leader, leaderSince } = cluster;
+    const voters = run.votersOf(leader);
+    const followers = cluster.running.filter((id) => id !== leader && voters.includes(id));
+    const othersHaveQuorum = voters.includes(leader) && 2 * followers.length > voters.length;
+    if (!othersHaveQuorum || run.options.hello.limits?.includes("own-quorums")) return true;
+
+    const follower = this.#random.pick(followers);
+    await this.#cutOff(follower);
+    // If the leader has changed meanwhile, the return would not be to blame for what follows.
+    const isUndisturbed = cluster.leaderSince === leaderSince;
+
+    const cost = await this.#settle();
+    if (cost === null) return false;
+    if (isUndisturbed)
+      this.record.incident = { ...cost, hasDeposed: cluster.leaderSince !== leaderSince };
+    this.#limitRounds(cost, `after member ${follower} had been cut off and returned`);
+    return true;
+  }
+
+  async #cutOff(follower: number): Promise<void> {
+    const cluster = this.#cluster;
+    const { electionTicks } = cluster;
+    this.#mark(`${follower} is cut off`);
+    cluster.cutOff = follower;
+    await cluster.loseMessages(follower);
+    if (this.#random.happens(sometimes))
+      await this.#act("propose", cluster.leader, this.run.nextRequest);
+
+    const ticks = cutOffTimeouts * electionTicks + this.#random.drawInteger(electionTicks);
+    for (let i = 0; i < ticks; i += 1) await cluster.tick();
+    await cluster.loseMessages(follower);
+    cluster.cutOff = 0;
+    this.#mark(`${follower} returns`);
+  }
+
+  /** Lets time pass until there is a leader and the goal is reached. */
+  async #achieve(goal: Goal): Promise<boolean> {
+    const cluster = this.#cluster;
+    const { electionTicks } = cluster;
+    const end = cluster.now + this.run.options.patience * electionTicks;
+
+    let askedAt: number | null = null;
+    let hasHadLeader = false;
+    for (; cluster.now < end; await cluster.tick()) {
+      if (cluster.leader === 0) continue;
+      if (goal.isReached()) return true;
+      hasHadLeader ||= end - cluster.now < stableTimeouts * electionTicks;
+
+      const isPending =
+        askedAt !== null && askedAt >= cluster.leaderSince && cluster.now - askedAt < electionTicks;
+      if (goal.ask === undefined || isPending) continue;
+      await goal.ask();
+      // A retry must work too, so what the first attempt of a task sends may be lost.
+      if (askedAt === null && this.#mayLoseAttempt(goal)) {
+        this.#mark(`what ${cluster.leader} sends for that is lost, and the client tries again`);
+        await cluster.loseMessages(cluster.leader);
+      }
+      askedAt = cluster.now;
+    }
+
+    if (hasHadLeader) this.#reportStuck(goal.name, goal.describeLack());
+    else if (!this.#isStranded()) this.#reportStuck("leader", "no leader is elected");
+    return false;
+  }
+
+  /** The writes whose elections are counted must meet no further fault. */
+  #mayLoseAttempt({ name }: Goal): boolean {
+    return name !== "write" && this.#random.happens(sometimes);
+  }
+
+  #reportStuck(variety: string, lack: string): void {
+    const { patience } = this.run.options;
+    const { down } = this.record.plan;
+    const absence = down.length > 0 ? `, with ${nameMembers(down)} down` : "";
+    this.run.fail(
+      "EventuallyRecovers",
+      `${lack} within ${patience} election timeouts after the last fault${absence}`,
+      variety,
+    );
+  }
+
+  /** Tests whether one of two voters has removed itself, and the other does not know. A library may declare that. */
+  #isStranded(): boolean {
+    const { run } = this;
+    if (!run.options.hello.limits?.includes("two-voters")) return false;
+    return run.members.some((id) => {
+      const voters = run.votersOf(id);
+      return voters.length === 2 && voters.some((other) => !run.votersOf(other).includes(other));
+    });
+  }
+
+  #mark(text: string): void {
+    this.record.marks.push({ step: this.run.nextStepId, text });
+  }
+
+  #act(op: StepOp, member: number, arg = 0): Promise<void> {
+    return this.run.act(op, member, drawSeed(this.#random), arg);
+  }
+}
+
+const nameMembers = (ids: readonly number[]): string =>
+  `${ids.length === 1 ? "member" : "members"} ${formatList(ids.map(String))}`;

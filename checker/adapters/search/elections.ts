@@ -1,0 +1,172 @@
+/** The moves that make members campaign. */
+
+import { rarely, sometimes, usually } from "#checker/methods/random.ts";
+import { deliverOld, deliverOldAnswers, deliverRareMessages, flush, spread } from "./deliveries.ts";
+import type { Nemesis } from "./nemesis.ts";
+import { classifyPair, hasConflict } from "./situations.ts";
+
+/**
+ * Elects a member by a bare majority. It prefers one that can win although another has a better log, since
+ * that leads to conflicts.
+ *
+ * @returns The leader and its voters, or null if it has not won.
+ */
+export async function electSomebody(nemesis: Nemesis): Promise<number[] | null> {
+  const { run, random, members } = nemesis;
+  const candidate = pickCandidate(nemesis);
+  const shunsBetterLogs = random.happens(usually);
+  const quorum = nemesis.pickQuorum(
+    candidate,
+    (id) => shunsBetterLogs && nemesis.isAhead(id, candidate),
+  );
+  const voters = random.happens(rarely) && random.happens(sometimes) ? members : quorum;
+  await prepare(nemesis, candidate);
+  if (!(await campaign(nemesis, candidate, voters, 3))) return null;
+
+  // The others may learn of the term, but nothing of what the leader has sent since.
+  for (const id of members)
+    if (!voters.includes(id) && random.happens(sometimes)) await tellTerm(nemesis, id);
+
+  const conflicts = members.some((id) =>
+    hasConflict(classifyPair(run.states[candidate]!, run.states[id]!)),
+  );
+  if (nemesis.may("rare") && random.happens(conflicts ? sometimes : rarely / 2))
+    await deliverRareMessages(nemesis);
+  if (random.happens(rarely)) await deliverOld(nemesis, candidate, 3);
+  return [candidate, ...voters];
+}
+
+function pickCandidate(nemesis: Nemesis): number {
+  const { run, random, members, highestTerm } = nemesis;
+  const followers = members.filter(
+    (id) =>
+      (!nemesis.isLeader(id) || nemesis.termOf(id) < highestTerm) && run.votersOf(id).includes(id),
+  );
+  const electable = followers.filter((id) => nemesis.couldWin(id));
+  const behind = electable.filter((id) => members.some((other) => nemesis.isAhead(other, id)));
+
+  const preferred = random.pick([behind, behind, electable, electable, followers]);
+  return random.pick([preferred, electable, followers, members].find((ids) => ids.length > 0)!);
+}
+
+/** Lets a member time out and ask these voters, until it leads. Returns whether it does. */
+export async function campaign(
+  nemesis: Nemesis,
+  candidate: number,
+  voters: readonly number[],
+  attempts: number,
+): Promise<boolean> {
+  const { network } = nemesis.run;
+  const others = voters.filter((id) => id !== candidate);
+  const hasWon = (): boolean => nemesis.isLeader(candidate);
+
+  for (let attempt = 0; attempt < attempts && !hasWon(); attempt += 1) {
+    if (attempt === (nemesis.hasSeenLease ? 0 : 1)) await endLeases(nemesis, others);
+    await nemesis.beginMove();
+    await nemesis.act("timeout", candidate);
+    const sentBefore = network.sent.length;
+    await flush(nemesis, voters, hasWon);
+    if (others.length > 0 && network.sent.length === sentBefore) nemesis.hasSeenLease = true;
+  }
+  return hasWon();
+}
+
+/** Makes a member ready to stand: it leads no longer, and knows the latest term if a message can tell it. */
+export async function prepare(nemesis: Nemesis, candidate: number): Promise<void> {
+  await tellTerm(nemesis, candidate);
+  if (nemesis.run.stalled.has(candidate)) await nemesis.act("sync", candidate);
+  if (nemesis.isLeader(candidate) && nemesis.may("restart"))
+    await nemesis.act("restart", candidate);
+}
+
+/** Delivers the first message of the latest term, if the member is behind. */
+async function tellTerm(nemesis: Nemesis, member: number): Promise<void> {
+  const { run, highestTerm } = nemesis;
+  if (nemesis.isStream || nemesis.termOf(member) === highestTerm) return;
+  const news = run.network.inFlight.find(({ to, term }) => to === member && term === highestTerm);
+  if (news !== undefined) await nemesis.deliver(news);
+}
+
+/** A lease may keep voters from answering. It ends with a restart, or with the shortest election timeout. */
+async function endLeases(nemesis: Nemesis, voters: readonly number[]): Promise<void> {
+  const { random, electionTicks } = nemesis;
+  for (const id of voters) {
+    const ticks = nemesis.isLeader(id) ? electionTicks + 1 : Math.ceil(electionTicks / 2);
+    if (nemesis.may("restart") && random.happens(sometimes)) await nemesis.act("restart", id);
+    else await nemesis.act("tick", id, ticks);
+  }
+}
+
+/** The move "contest": several members time out at once. */
+export async function contest(nemesis: Nemesis): Promise<void> {
+  const { random, members } = nemesis;
+  for (let left = random.pick([2, 3]); left > 0; left -= 1)
+    await nemesis.act("timeout", random.pick(members));
+  for (let left = 2; left > 0; left -= 1)
+    await spread(nemesis, nemesis.pickGroup(random.pick(members)));
+}
+
+/** The move "duel": rivals stand in the same term, and ask the same voters in turn, who may restart in between. */
+export async function duel(nemesis: Nemesis): Promise<void> {
+  const { run, random } = nemesis;
+  const voters = random.shuffle(run.votersOf(random.pick(run.members)));
+  const rivals = voters.splice(0, voters.length > 3 && random.happens(sometimes) ? 3 : 2);
+  if (voters.length === 0) return;
+
+  for (const rival of rivals) await prepare(nemesis, rival);
+  if (nemesis.hasSeenLease) await endLeases(nemesis, voters);
+  await nemesis.beginMove();
+  const duelStart = nemesis.moveStart;
+  for (const rival of rivals) await raiseTerm(nemesis, rival, voters);
+
+  // A voter may learn of the term before it is asked, so that its vote is all that it has to store.
+  if (random.happens(sometimes)) {
+    nemesis.moveStart = run.nextStepId;
+    const voter = random.pick(voters);
+    await nemesis.act("timeout", voter);
+    await flush(nemesis, [voter, random.pick(rivals)]);
+    nemesis.moveStart = duelStart;
+  }
+
+  for (const rival of rivals) {
+    await flush(nemesis, [rival, ...voters], () => nemesis.isLeader(rival));
+    if (nemesis.may("restart") && random.happens(sometimes))
+      for (const voter of voters) await nemesis.act("restart", voter);
+  }
+}
+
+/** Lets a member time out, and win its pre-votes if it needs any. Its requests for votes stay in flight. */
+async function raiseTerm(nemesis: Nemesis, member: number, voters: readonly number[]) {
+  const term = nemesis.termOf(member);
+  await nemesis.act("timeout", member);
+  await flush(nemesis, [member, ...voters], () => nemesis.termOf(member) > term);
+}
+
+/**
+ * The move "echo": a member campaigns a few times, and never hears from a majority. Then it gets old answers.
+ * It wins only if it counts a vote twice, or one of another term.
+ */
+export async function echo(nemesis: Nemesis): Promise<void> {
+  const { run, random } = nemesis;
+  const candidate = pickCandidate(nemesis);
+  const voters = run.votersOf(candidate).filter((id) => id !== candidate);
+  await prepare(nemesis, candidate);
+  if (nemesis.hasSeenLease) await endLeases(nemesis, voters);
+
+  for (let left = random.pick([1, 2, 2, 3]); left > 0 && !nemesis.isLeader(candidate); left -= 1) {
+    await nemesis.beginMove();
+    const [, ...quorum] = nemesis.pickQuorum(candidate, (id) => nemesis.isAhead(id, candidate));
+    await raiseTerm(nemesis, candidate, quorum);
+    const [needed, ...others] = quorum;
+    await flush(nemesis, [candidate, ...others]);
+
+    // The last voter that it needs may get the request, but its answer is delayed.
+    const ask = run.network.inFlight.findLast(
+      ({ from, to }) => from === candidate && to === needed,
+    );
+    if (ask && !nemesis.isStream && random.happens(sometimes)) await nemesis.deliver(ask);
+  }
+
+  await deliverOldAnswers(nemesis, candidate, () => nemesis.isLeader(candidate));
+  await nemesis.chase();
+}

@@ -1,0 +1,165 @@
+/**
+ * Sorts the failing runs of a search into failures, and has each new one investigated. Two kinds of run are only
+ * *suspects* at first. A cluster that seems stuck may merely be slow, and a process that dies ends all of its runs.
+ */
+
+import {
+  adaptOptions,
+  investigate,
+  isConfirmed,
+  repeatRun,
+  violationOf,
+  type Failure,
+  type InvestigationOptions,
+} from "#checker/adapters/failures/investigate.ts";
+import { Replayer } from "#checker/adapters/failures/replayer.ts";
+import type { Run } from "#checker/adapters/run/run.ts";
+import type { Statistics } from "./statistics.ts";
+
+export type FailureListener = (failure: Failure, stage: "found" | "investigated") => void;
+
+/** Each death costs the start of a process. */
+const maxDeaths = 100;
+/** A failure that did not come back is tried again with this many later runs. */
+const maxInvestigations = 5;
+/** Panics whose texts all differ would otherwise take all the time. */
+const maxFailuresPerProperty = 10;
+
+export class FailureList {
+  readonly failures: Failure[] = [];
+  deaths = 0;
+
+  #hasHung = false;
+  readonly #uninvestigated: Failure[] = [];
+  readonly #investigations = new Map<Failure, number>();
+  /** The first run that seems stuck in each new way. */
+  readonly #stuck = new Map<string, Run>();
+  /** The runs that were in a process when it died. */
+  readonly #bystanders: Run[] = [];
+
+  constructor(
+    private readonly options: InvestigationOptions,
+    private readonly statistics: Statistics,
+    private readonly listener: FailureListener,
+  ) {}
+
+  get hasNew(): boolean {
+    return this.#uninvestigated.length + this.#stuck.size + this.#bystanders.length > 0;
+  }
+
+  findReasonToGiveUp(): "hang" | "deaths" | null {
+    if (this.#hasHung) return "hang";
+    return this.deaths >= maxDeaths ? "deaths" : null;
+  }
+
+  /** @param isShared - Whether other runs were in the same process. */
+  add(run: Run, steps: number, isShared: boolean): void {
+    const { key, isStuck, death } = run.violation!;
+    if (death !== undefined && isShared) this.#bystanders.push(run);
+    else if (!isStuck || this.#find(key)?.replays.reproduced) this.#register(run, steps);
+    else if (!this.#stuck.has(key)) this.#stuck.set(key, run);
+  }
+
+  /** @throws LimitReachedError, or UsageError if an answer is wrong. */
+  async investigateNew(steps: number, stopsAtFirst: boolean): Promise<void> {
+    if (this.#bystanders.length > 0) this.#register(await this.#findCauseOfDeath(), steps);
+    this.#bystanders.length = 0;
+
+    const isOver = (): boolean => stopsAtFirst && this.failures.some(isConfirmed);
+    while (this.hasNew) {
+      const failure = this.#uninvestigated.shift();
+      if (failure === undefined) await this.#examineStuckRun(steps, isOver());
+      else await this.#investigate(failure);
+    }
+  }
+
+  /** Returns the failures, with the suspects that a limit has left unexamined. */
+  finish(steps: number): Failure[] {
+    for (const run of [...this.#bystanders.slice(0, 1), ...this.#stuck.values()])
+      this.#register(run, steps);
+    return this.failures;
+  }
+
+  #find(key: string): Failure | undefined {
+    return this.failures.find((failure) => violationOf(failure).key === key);
+  }
+
+  #register(run: Run, steps: number): void {
+    const { key, property, death } = run.violation!;
+    if (death !== undefined) this.deaths += 1;
+    if (death?.isHang) this.#hasHung = true;
+    // A member that has panicked cannot go on, so its run has ended even if the user has left that out.
+    if (this.options.skip.includes(property)) return;
+
+    const known = this.#find(key);
+    if (known !== undefined) return this.#countAgain(known, run);
+    const similar = this.failures.filter((each) => violationOf(each).property === property);
+    if (similar.length >= maxFailuresPerProperty) return;
+
+    const replays = { count: 0, reproduced: 0 };
+    const failure = { run, replays, isShrunk: false, runs: 1, foundAfter: steps };
+    this.failures.push(failure);
+    this.#uninvestigated.push(failure);
+    this.listener(failure, "found");
+  }
+
+  #countAgain(failure: Failure, run: Run): void {
+    failure.runs += 1;
+    if (isConfirmed(failure)) return;
+
+    if (this.#uninvestigated.includes(failure)) {
+      if (run.schedule.steps.length < failure.run.schedule.steps.length) failure.run = run;
+    } else if (this.#investigations.get(failure)! < maxInvestigations) {
+      Object.assign(failure, { run, replays: { count: 0, reproduced: 0 } });
+      this.#uninvestigated.push(failure);
+    }
+  }
+
+  async #investigate(failure: Failure): Promise<void> {
+    this.#investigations.set(failure, (this.#investigations.get(failure) ?? 0) + 1);
+    try {
+      await investigate(failure, this.options);
+    } finally {
+      this.listener(failure, "investigated");
+    }
+  }
+
+  /** Repeats each run alone. If none kills its process then, the first stands for all, and will not be confirmed. */
+  #findCauseOfDeath(): Promise<Run> {
+    const [first] = this.#bystanders;
+    this.options.limits.progress.note("finding the run in which the adapter died");
+    return Replayer.use(adaptOptions(this.options, first!.violation!, true), async (replayer) => {
+      for (const suspect of this.#bystanders) {
+        const [run] = await replayer.replay([suspect.schedule]);
+        if (run!.violation?.death === undefined) continue;
+        // The replay has waited only briefly, so its own reason would understate a hang.
+        if (run!.violation.key === suspect.violation!.key) run!.violation = suspect.violation;
+        return run!;
+      }
+      return first!;
+    });
+  }
+
+  /** Repeats a run that seemed stuck with full patience. If it then recovers, that is one more recovery. */
+  async #examineStuckRun(steps: number, isNeedless: boolean): Promise<void> {
+    const [key, suspect] = [...this.#stuck][0]!;
+    if (!isNeedless) {
+      this.options.limits.progress.note("waiting for a slow recovery");
+      const judged = await this.#waitLonger(suspect);
+      if (judged.violation === undefined) this.statistics.addRecovery(judged);
+      else this.#register(judged, steps);
+    }
+    this.#stuck.delete(key);
+  }
+
+  /** Returns the suspect itself if every replay recovers quickly, which only an adapter with threads can cause. */
+  async #waitLonger(suspect: Run): Promise<Run> {
+    let judged = suspect;
+    await repeatRun(suspect.schedule, this.options, (run) => {
+      const isSlow = run.steps.length > suspect.steps.length;
+      if (run.violation !== undefined || isSlow) judged = run;
+      return judged !== suspect;
+    });
+    return judged;
+  }
+}

@@ -1,0 +1,152 @@
+/** Draws one run: where it starts, its moves, and whether it ends with a recovery. */
+
+import { maxMembers } from "#checker/adapters/protocol/schema.ts";
+import { drawSeed } from "#checker/adapters/run/calm-cluster.ts";
+import type { Setup } from "#checker/adapters/run/schedule.ts";
+import { rarely, sometimes, usually, type Random } from "#checker/methods/random.ts";
+import { chaseRead, Chaser } from "./chases.ts";
+import {
+  deliverOld,
+  passTime,
+  deliverRareMessages,
+  flush,
+  followAnswers,
+  spreadAndPump,
+  watchCommits,
+} from "./deliveries.ts";
+import { contest, duel, echo, electSomebody } from "./elections.ts";
+import { recoverIfUnusual, recoverWithTasks } from "./endings.ts";
+import type { Prefix } from "./guide.ts";
+import type { Nemesis } from "./nemesis.ts";
+import { comeBack, leaveBehind, straggle, usurp } from "./plots.ts";
+import type { MoveName } from "./profile.ts";
+import { drawRequest, request } from "./requests.ts";
+
+/** Three voters find most bugs soonest. Some need four or five. */
+const defaultSizes: readonly number[] = [3, 3, 3, 3, 3, 3, 3, 3, 5, 5, 5, 5, 4, 4, 2, 1];
+
+const recoveredPercent = 25;
+
+/** These moves are as likely to matter at a follower. */
+const movesForAnyMember: readonly MoveName[] = ["tick", "restart", "stall", "late", "compact"];
+
+const plots = { lag: leaveBehind, usurp, comeback: comeBack, straggler: straggle };
+
+const isPlot = (move: MoveName): move is keyof typeof plots => move in plots;
+
+export function drawSetup(random: Random, sizes = defaultSizes, hasSpares: boolean): Setup {
+  const voters = random.pick(sizes);
+  const spares = hasSpares ? random.pick([0, 0, 1, 2]) : 0;
+  return { members: Math.min(maxMembers, voters + spares), voters, seed: drawSeed(random) };
+}
+
+/** Takes the steps of a prefix if there is one, then random moves, and then perhaps a recovery. */
+export async function takeMoves(nemesis: Nemesis, prefix: Prefix | null): Promise<void> {
+  const { random } = nemesis;
+  if (nemesis.may("chase")) nemesis.chase = new Chaser(nemesis).chase;
+
+  if (prefix === null) {
+    for (let left = random.drawInteger(4); left > 0; left -= 1) await leaveTail(nemesis);
+  } else {
+    await resume(nemesis, prefix);
+  }
+
+  const moveCount = prefix === null ? 2 + random.drawInteger(12) : random.drawInteger(6);
+  for (let left = moveCount; left > 0; left -= 1) {
+    await nemesis.beginMove();
+    await chaseRead(nemesis);
+    await takeMove(nemesis, random.pick(nemesis.profile.moves));
+    await nemesis.chase();
+    if (await recoverIfUnusual(nemesis)) return;
+  }
+  if (random.happens(recoveredPercent)) await recoverWithTasks(nemesis);
+}
+
+/** Repeats a prefix, and follows up its last step, which is the unusual one. */
+async function resume(nemesis: Nemesis, { steps, length }: Prefix): Promise<void> {
+  const { run, random } = nemesis;
+  for (let i = 0; i < length; i += 1) await run.take(steps[i]!, "similar");
+  nemesis.moveStart = run.nextStepId - random.pick([1, 1, 10]);
+
+  if (nemesis.may("rare") && random.happens(rarely)) return deliverRareMessages(nemesis);
+  const { member, message } = steps[length - 1]!;
+  if (!nemesis.isStream && random.happens(sometimes)) await followAnswers(nemesis, message?.from);
+  else if (random.happens(usually))
+    await spreadAndPump(nemesis, member, [...nemesis.pickGroup(member), message?.from ?? member]);
+}
+
+async function takeMove(nemesis: Nemesis, move: MoveName): Promise<void> {
+  const { random, members } = nemesis;
+  if (move === "tails") return leaveTail(nemesis);
+  if (move === "duel") return duel(nemesis);
+  if (move === "contest") return contest(nemesis);
+  if (move === "echo") return echo(nemesis);
+
+  if (isPlot(move)) {
+    const leader = nemesis.findNewestLeader() ?? (await electSomebody(nemesis))?.[0];
+    if (leader !== undefined) await plots[move](nemesis, leader);
+    return;
+  }
+
+  const leaders = nemesis.listLeaders();
+  const wantsLeader = random.happens(movesForAnyMember.includes(move) ? sometimes : usually);
+  if (move === "elect" || (wantsLeader && leaders.length === 0)) return elect(nemesis);
+
+  const member = random.pick(wantsLeader ? leaders : members);
+  if (move === "rare") return deliverRareMessages(nemesis);
+  if (move === "calm")
+    return passTime(
+      nemesis,
+      nemesis.pickGroup(member),
+      1 + random.drawInteger(nemesis.electionTicks),
+    );
+
+  const voters = nemesis.run.votersOf(member);
+  if (move === "late") await deliverOld(nemesis, member, random.pick([1, 1, 3, 8]));
+  else await request(nemesis, move, member);
+  if (random.happens(usually)) await spreadAndPump(nemesis, member, nemesis.pickGroup(member));
+
+  // New voters matter once they have committed something.
+  if (nemesis.run.votersOf(member).length !== voters.length && random.happens(sometimes)) {
+    await nemesis.beginMove();
+    await request(nemesis, "propose", member);
+    await spreadAndPump(nemesis, member, nemesis.pickQuorum(member));
+  }
+}
+
+/** The move "elect". The new leader may get a request before it has committed anything of its own. */
+async function elect(nemesis: Nemesis): Promise<void> {
+  const { random } = nemesis;
+  const voters = await electSomebody(nemesis);
+  if (voters === null) return;
+
+  const leader = voters[0]!;
+  await chaseRead(nemesis);
+  if (random.happens(rarely))
+    await request(nemesis, drawRequest(nemesis, ["read", "add", "remove"]), leader);
+  if (!random.happens(usually)) return;
+  const group = random.happens(sometimes) ? voters : nemesis.pickGroup(leader);
+  await spreadAndPump(nemesis, leader, group);
+}
+
+/** The move "tails": a new leader's entries reach few members or none, so they stay uncommitted. */
+async function leaveTail(nemesis: Nemesis): Promise<void> {
+  const { run, random } = nemesis;
+  const leader = (await electSomebody(nemesis))?.[0];
+  if (leader === undefined) return;
+
+  if (random.happens(sometimes)) {
+    if (random.happens(sometimes)) await request(nemesis, "propose", leader);
+    const group = nemesis.pickGroup(leader);
+    const hasCommitted = watchCommits(run);
+    const lastStep = run.nextStepId + random.drawInteger(2 * group.length);
+    const isDone = () => run.nextStepId > lastStep || hasCommitted();
+    await flush(nemesis, group, isDone);
+  }
+  if (random.happens(sometimes))
+    await request(
+      nemesis,
+      drawRequest(nemesis, random.happens(sometimes) ? ["add", "remove"] : []),
+      leader,
+    );
+}

@@ -1,0 +1,142 @@
+/**
+ * The state that the moves of one run share, and their smallest parts: a step, a delivery, a choice of members.
+ *
+ * A run is a sequence of *moves*, such as "elect somebody" or "let the leader write". Each reaches only some
+ * members, and only its own messages flow. What it leaves in flight is delayed, until a later move picks it.
+ * The moves know what Raft's safety rests on (terms, logs and majorities), but no type of message.
+ */
+
+import { maxBy } from "es-toolkit";
+
+import { drawSeed } from "#checker/adapters/run/calm-cluster.ts";
+import { lastIndexOf } from "#checker/adapters/run/member-state.ts";
+import { isBetween, type Message } from "#checker/adapters/run/network.ts";
+import type { Run } from "#checker/adapters/run/run.ts";
+import type { StepOp } from "#checker/adapters/run/schedule.ts";
+import { sometimes, type Random } from "#checker/methods/random.ts";
+import type { Guide, Visit } from "./guide.ts";
+import { drawProfile, type Permission, type Profile } from "./profile.ts";
+
+/** Older messages count as lost. */
+const maxDelayed = 120;
+
+export class Nemesis {
+  readonly profile: Profile;
+  readonly visits: Visit[] = [];
+  /** The ID of the current move's first step. */
+  moveStart = 0;
+  /** Whether voters have ignored a candidate, so that elections must first let their leases expire. */
+  hasSeenLease = false;
+  /** Looks for a chance to do harm after a step, and takes it. It returns true if it has taken steps. */
+  chase: () => Promise<boolean> | boolean = () => false;
+
+  constructor(
+    readonly run: Run,
+    readonly random: Random,
+    readonly guide: Guide,
+    readonly may: Permission,
+  ) {
+    this.profile = drawProfile(random, run.options.hello, may);
+  }
+
+  get members(): readonly number[] {
+    return this.run.members;
+  }
+
+  get isStream(): boolean {
+    return this.run.network.kind === "stream";
+  }
+
+  get electionTicks(): number {
+    return this.run.options.hello.electionTicks;
+  }
+
+  async act(op: StepOp, member: number, arg = 0): Promise<void> {
+    const { run, random } = this;
+    const commands = run.observations.length;
+    await run.act(op, member, drawSeed(random), arg);
+    if (run.observations.length > commands) this.#keep(this.guide.noteStep(run, random));
+  }
+
+  async deliver(message: Message): Promise<void> {
+    const { run, random, guide } = this;
+    const deliveries = guide.noteDelivery(run, message);
+    await run.deliver(message, drawSeed(random));
+    this.#keep(guide.noteStep(run, random, deliveries));
+  }
+
+  #keep(visit: Visit | null): void {
+    if (visit !== null) this.visits.push(visit);
+  }
+
+  /** Delays all that is in flight. A stream cannot be overtaken, so its connections may break instead. */
+  async beginMove(): Promise<void> {
+    const { network } = this.run;
+    this.moveStart = this.run.nextStepId;
+    if (!this.isStream) {
+      if (network.inFlight.length > maxDelayed)
+        network.inFlight = network.inFlight.slice(-maxDelayed);
+      return;
+    }
+    for (const a of this.members) {
+      for (const b of this.members.slice(a)) {
+        const isBusy = network.inFlight.some((message) => isBetween(message, a, b));
+        if (isBusy && this.random.happens(this.profile.disconnect))
+          await this.act("disconnect", a, b);
+      }
+    }
+  }
+
+  isLeader(member: number): boolean {
+    return this.run.states[member]!.isLeader;
+  }
+
+  listLeaders(): number[] {
+    return this.members.filter((id) => this.isLeader(id));
+  }
+
+  findNewestLeader(): number | undefined {
+    return maxBy(this.listLeaders(), (id) => this.termOf(id));
+  }
+
+  termOf(member: number): number {
+    return this.run.states[member]!.term ?? 0;
+  }
+
+  get highestTerm(): number {
+    return Math.max(...this.members.map((id) => this.termOf(id)));
+  }
+
+  /** Tests whether a member's log is more up to date than another's (Raft §5.4.1), as far as both are reported. */
+  isAhead(member: number, other: number): boolean {
+    const [a, b] = [this.run.states[member]!, this.run.states[other]!];
+    if (a.log === undefined || b.log === undefined) return a.applied.length > b.applied.length;
+    const difference = (a.log.terms.at(-1) ?? 0) - (b.log.terms.at(-1) ?? 0);
+    return difference === 0 ? lastIndexOf(a.log) > lastIndexOf(b.log) : difference > 0;
+  }
+
+  /** Tests whether a majority of a member's own voters could vote for it, without those that are `unavailable`. */
+  couldWin(member: number, unavailable: readonly number[] = []): boolean {
+    const voters = this.run.votersOf(member);
+    const willing = voters.filter((id) => !unavailable.includes(id) && !this.isAhead(id, member));
+    return voters.includes(member) && 2 * willing.length > voters.length;
+  }
+
+  /** Returns a member, and just enough of its voters for a majority. */
+  pickQuorum(member: number, isShunned: (id: number) => boolean = () => false): number[] {
+    const voters = this.run.votersOf(member);
+    const others = this.random.shuffle(voters.filter((id) => id !== member));
+    others.sort((a, b) => Number(isShunned(a)) - Number(isShunned(b)));
+    const needed = Math.floor(voters.length / 2) + (voters.includes(member) ? 0 : 1);
+    return [member, ...others.slice(0, needed)];
+  }
+
+  /** Picks the members that a move at `member` reaches. */
+  pickGroup(member: number): readonly number[] {
+    const { random, members } = this;
+    if (random.happens(this.profile.connected)) return members;
+    if (random.happens(sometimes)) return this.pickQuorum(member);
+    if (random.happens(sometimes)) return [member, random.pick(members)];
+    return members.filter((id) => id === member || random.happens(sometimes));
+  }
+}

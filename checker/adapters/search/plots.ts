@@ -1,0 +1,192 @@
+/**
+ * The moves that take several acts. Each stages one way in which a member's knowledge goes stale: a leader is
+ * replaced behind its back, returns to office, or hears from a member after a long silence.
+ */
+
+import { difference } from "es-toolkit";
+
+import type { Message } from "#checker/adapters/run/network.ts";
+import { rarely, sometimes, usually } from "#checker/methods/random.ts";
+import { readAtOldLeader, write } from "./chases.ts";
+import { deliverOldAnswers, flush, passTime, spread, watchCommits } from "./deliveries.ts";
+import { campaign, prepare } from "./elections.ts";
+import type { Nemesis } from "./nemesis.ts";
+import type { RequestName } from "./profile.ts";
+import { drawRequest, request } from "./requests.ts";
+
+/** The move "lag": a majority commits writes, and perhaps compacts its logs. Then the leader turns to the others. */
+export async function leaveBehind(nemesis: Nemesis, leader: number): Promise<void> {
+  const quorum = nemesis.pickQuorum(leader);
+  await request(nemesis, "propose", leader);
+  await flush(nemesis, quorum);
+  await compactLogs(nemesis, quorum);
+
+  const group = [leader, ...difference(nemesis.members, quorum)];
+  for (let left = 1 + nemesis.random.drawInteger(3); left > 0; left -= 1) {
+    await nemesis.beginMove();
+    await nemesis.act("timeout", leader);
+    await spread(nemesis, group);
+  }
+}
+
+async function compactLogs(nemesis: Nemesis, group: readonly number[]): Promise<void> {
+  for (const id of nemesis.may("compact") ? group : [])
+    if (nemesis.random.happens(nemesis.isLeader(id) ? usually : rarely))
+      await request(nemesis, "compact", id);
+}
+
+/**
+ * The move "usurp": a leader is replaced behind its back, in the middle of a request whose answers are delayed.
+ * It then gets another request, and those answers.
+ */
+export async function usurp(nemesis: Nemesis, leader: number): Promise<void> {
+  const { random } = nemesis;
+  await write(nemesis, [leader, ...nemesis.pickGroup(leader)]);
+  await flush(nemesis, nemesis.pickGroup(leader));
+  const interrupted = drawRequest(nemesis, ["read", "add", "remove", "transfer"]);
+  await requestWithoutAnswers(nemesis, interrupted, leader, nemesis.pickGroup(leader));
+
+  const voters = await electRival(nemesis, [leader]);
+  if (voters === null) return;
+  // The new leader may have inherited a change that it does not know to be committed.
+  if (interrupted === "add" || interrupted === "remove")
+    await request(nemesis, interrupted, voters[0]!);
+  await write(nemesis, voters);
+  if (!nemesis.isLeader(leader)) return;
+
+  await nemesis.beginMove();
+  if (nemesis.may("read") && random.happens(usually)) return readAtOldLeader(nemesis, leader);
+  await request(nemesis, "propose", leader);
+  await deliverOldAnswers(nemesis, leader, () => false);
+}
+
+/**
+ * The move "comeback": a leader's entries reach only a minority, a rival overwrites them, and the first leader is
+ * elected again. Whatever it remembers of that minority, or now hears from it, is about other entries.
+ */
+export async function comeBack(nemesis: Nemesis, leader: number): Promise<void> {
+  const { random } = nemesis;
+  await catchUp(nemesis, leader);
+  const minority = nemesis.pickQuorum(leader).slice(0, -1);
+  for (let left = random.pick([1, 2, 3]); left > 0; left -= 1) {
+    await requestWithoutAnswers(nemesis, "propose", leader, minority);
+    if (random.happens(sometimes)) await flush(nemesis, minority);
+  }
+
+  const voters = await electRival(nemesis, minority);
+  if (voters === null) return;
+  const rival = voters[0]!;
+  const reached = random.happens(sometimes) ? [rival, leader] : [...voters, leader];
+  await flush(nemesis, reached);
+  if (nemesis.isLeader(leader) || random.happens(sometimes)) {
+    await nemesis.act("timeout", rival);
+    await flush(nemesis, reached);
+  }
+
+  const quorum = nemesis.pickQuorum(
+    leader,
+    (id) => minority.includes(id) || nemesis.isAhead(id, leader),
+  );
+  await prepare(nemesis, leader);
+  if (!(await campaign(nemesis, leader, quorum, 3))) return;
+  if (random.happens(sometimes)) await request(nemesis, "propose", leader);
+  await flush(nemesis, random.happens(sometimes) ? quorum : quorum.slice(0, -1));
+
+  await deliverOldAnswers(nemesis, leader, () => false, minority);
+  await nemesis.chase();
+  await nemesis.beginMove();
+  await nemesis.act("timeout", leader);
+  await spread(nemesis, [leader, ...minority]);
+}
+
+/** Elects a member without the help of some others. Returns it and its voters, or null. */
+async function electRival(nemesis: Nemesis, avoided: readonly number[]): Promise<number[] | null> {
+  const rivals = difference(nemesis.members, avoided).filter((id) => nemesis.couldWin(id, avoided));
+  if (rivals.length === 0) return null;
+  const rival = nemesis.random.pick(rivals);
+  const voters = nemesis.pickQuorum(
+    rival,
+    (id) => avoided.includes(id) || nemesis.isAhead(id, rival),
+  );
+  await prepare(nemesis, rival);
+  return (await campaign(nemesis, rival, voters, 3)) ? voters : null;
+}
+
+/** Makes a request whose messages reach a group. What they answer is delayed. */
+async function requestWithoutAnswers(
+  nemesis: Nemesis,
+  name: RequestName,
+  member: number,
+  group: readonly number[],
+): Promise<void> {
+  await nemesis.beginMove();
+  await request(nemesis, name, member);
+  const outgoing = nemesis.run.network.inFlight.filter(
+    ({ from, to, cause }) =>
+      from === member && group.includes(to) && (nemesis.isStream || cause >= nemesis.moveStart),
+  );
+  for (const message of outgoing) await nemesis.deliver(message);
+}
+
+/**
+ * The move "straggler": a follower is cut off in the middle of a request, and the others go on for a while. Then
+ * the messages that were on their way to it or from it arrive after all.
+ */
+export async function straggle(nemesis: Nemesis, leader: number): Promise<void> {
+  const { run, random, members } = nemesis;
+  const followers = run.votersOf(leader).filter((id) => id !== leader);
+  if (followers.length < 2) return;
+  await catchUp(nemesis, leader);
+  const straggler = random.pick(followers);
+  const others = members.filter((id) => id !== straggler);
+
+  const start = run.nextStepId;
+  const name = drawRequest(nemesis, ["transfer", "read", "add", "remove"]);
+  if (name === "transfer") await nemesis.act(name, leader, straggler);
+  else await request(nemesis, name, leader);
+  const end = run.nextStepId + random.pick([0, 0, 0, 1, 2, 4]);
+  await flush(nemesis, [leader, straggler], () => run.nextStepId >= end);
+
+  // A leader accepts no write until it has given up a transfer.
+  if (name === "transfer" || random.happens(rarely))
+    await passTime(nemesis, others, Math.ceil(nemesis.electionTicks / 2) + 1);
+  if (name !== "propose" || random.happens(sometimes)) await request(nemesis, "propose", leader);
+  await flush(nemesis, others, random.happens(sometimes) ? watchCommits(run) : undefined);
+  await compactLogs(nemesis, others);
+
+  const isHeld = ({ from, to, cause }: Message): boolean =>
+    (from === straggler || to === straggler) && (cause >= start || nemesis.isStream);
+  await releaseInAnyOrder(nemesis, isHeld);
+}
+
+/** Delivers held messages and their answers one by one, as far as the network lets them overtake each other. */
+async function releaseInAnyOrder(
+  nemesis: Nemesis,
+  isHeld: (message: Message) => boolean,
+): Promise<void> {
+  const { run, random, guide } = nemesis;
+  // In half of the cases, a rare message that is sent meanwhile is overtaken by all others.
+  const lastRareCause = random.happens(sometimes) ? run.nextStepId : Infinity;
+  const inOrder = nemesis.isStream ? 100 : random.pick([0, 30, 70]);
+
+  for (let left = random.pick([4, 12, 24]); left > 0; left -= 1) {
+    const held = run.network.inFlight.filter(isHeld);
+    const early = held.filter((each) => each.cause < lastRareCause || !guide.hasRareType(each));
+    const candidates = early.length > 0 && left > 2 && !nemesis.isStream ? early : held;
+    if (candidates.length === 0) return;
+
+    // A message that was rejected because it came too early may do better the second time.
+    const duplicates =
+      run.network.kind === "any" && random.happens(rarely)
+        ? run.network.sent.filter(isHeld)
+        : candidates;
+    await nemesis.deliver(random.happens(inOrder) ? candidates[0]! : random.pick(duplicates));
+    if (await nemesis.chase()) return;
+  }
+}
+
+/** Lets all members hear from a leader, so that a plot begins with equal logs. */
+async function catchUp(nemesis: Nemesis, leader: number): Promise<void> {
+  await nemesis.act("timeout", leader);
+  await flush(nemesis, nemesis.members);
+}

@@ -1,0 +1,122 @@
+/**
+ * Draws the character of one run: which moves it makes, and how bad its network is. A bug needs a few kinds of
+ * faults and is disturbed by the others, so each run leaves many of them out (swarm testing; Groce et al., 2012).
+ */
+
+import { optionalOps, type Hello } from "#checker/adapters/protocol/schema.ts";
+import type { Random } from "#checker/methods/random.ts";
+
+/** The moves that are one step at one member, with the weights from which a run draws each one's share. */
+const requestWeights = {
+  timeout: [1, 3],
+  tick: [0, 0, 1],
+  propose: [1, 3, 5],
+  restart: [0, 0, 1, 2],
+  read: [0, 1, 3],
+  compact: [0, 1, 3],
+  transfer: [0, 0, 1, 3],
+  add: [0, 2, 3],
+  remove: [0, 0, 1, 3],
+  stall: [0, 0, 1, 3],
+};
+
+const moveWeights = {
+  ...requestWeights,
+  elect: [1, 3, 6],
+  contest: [0, 0, 0, 1],
+  duel: [0, 1, 3],
+  echo: [0, 0, 1, 2],
+  usurp: [0, 1, 2],
+  comeback: [0, 1, 2],
+  straggler: [0, 1, 3],
+  tails: [0, 1, 3],
+  lag: [0, 1, 2],
+  late: [0, 1, 3],
+  rare: [1, 3, 6],
+  calm: [0, 0, 1],
+};
+
+export type RequestName = keyof typeof requestWeights;
+export type MoveName = keyof typeof moveWeights;
+
+export const requestNames = Object.keys(requestWeights) as RequestName[];
+export const isRequest = (move: MoveName): move is RequestName => move in requestWeights;
+
+/** What `--without` can leave out: the faults and requests, and then the mechanisms of the search. */
+export const removableNames = [
+  "restart",
+  "read",
+  "compact",
+  "transfer",
+  "add",
+  "remove",
+  "rejoin",
+  "stall",
+  "incident",
+  "tasks",
+  "late",
+  "rare",
+  "duel",
+  "echo",
+  "usurp",
+  "comeback",
+  "straggler",
+  "chase",
+  "resume",
+] as const;
+export type RemovableName = (typeof removableNames)[number];
+
+/** Tests whether a search may use a move, a command or a mechanism. */
+export type Permission = (name: RemovableName | MoveName) => boolean;
+
+export function createPermission({ ops }: Hello, without: readonly RemovableName[]): Permission {
+  const lacking = optionalOps.filter((op) => !ops?.includes(op));
+  const excluded = new Set<string>([...without, ...lacking]);
+  if (excluded.has("late")) excluded.add("straggler");
+  return (name) => !excluded.has(name);
+}
+
+/** All numbers are probabilities in percent. */
+export interface Profile {
+  /** Each move appears as often as its weight says. */
+  readonly moves: readonly MoveName[];
+  /** That a move reaches every member. */
+  readonly connected: number;
+  /** That the exchange of messages after a move is cut short. */
+  readonly incomplete: number;
+  /** That the next message is not the oldest, is held back, arrives twice, or is followed by an old one. */
+  readonly reorder: number;
+  readonly delay: number;
+  readonly duplicate: number;
+  readonly stale: number;
+  /** That a member gets a request right after a message, or restarts right after it has answered one. */
+  readonly interrupt: number;
+  readonly crash: number;
+  /** That a leader gets another tick after a move. Some libraries send and apply only in a tick. */
+  readonly pump: number;
+  /** On a stream, that a connection with messages in flight breaks between two moves. */
+  readonly disconnect: number;
+}
+
+export function drawProfile(random: Random, { network = "any" }: Hello, may: Permission): Profile {
+  const moves: MoveName[] = [];
+  for (const [move, weights] of Object.entries(moveWeights) as [MoveName, number[]][])
+    for (let left = may(move) ? random.pick(weights) : 0; left > 0; left -= 1) moves.push(move);
+
+  const pickIf = (isPossible: boolean, percents: readonly number[]): number =>
+    isPossible ? random.pick(percents) : 0;
+  const mayOvertake = network !== "stream";
+  return {
+    moves,
+    connected: random.pick([10, 30, 75]),
+    incomplete: random.pick([10, 40, 70]),
+    reorder: pickIf(mayOvertake, [0, 0, 10, 60]),
+    delay: pickIf(mayOvertake, [0, 5, 10, 30]),
+    duplicate: pickIf(network === "any" && may("late"), [0, 0, 10]),
+    stale: pickIf(mayOvertake && may("late"), [0, 0, 5, 25]),
+    interrupt: random.pick([0, 0, 3, 10]),
+    crash: pickIf(may("restart"), [0, 0, 5, 25]),
+    pump: random.pick([0, 50, 80]),
+    disconnect: random.pick([20, 60, 100]),
+  };
+}

@@ -1,0 +1,225 @@
+/**
+ * The random search of a library's real code. It starts runs until its steps are used up. Whenever one fails in
+ * a new way, the others come to their end, that failure is investigated, and the search goes on.
+ */
+
+import { range } from "es-toolkit";
+
+import {
+  isConfirmed,
+  patience,
+  type InvestigationOptions,
+} from "#checker/adapters/failures/investigate.ts";
+import {
+  AdapterPool,
+  maxLanes,
+  type AdapterOptions,
+  type Lane,
+} from "#checker/adapters/protocol/pool.ts";
+import { maxMembers, optionalOps, type Hello } from "#checker/adapters/protocol/schema.ts";
+import type { PropertyName } from "#checker/adapters/run/properties.ts";
+import { replaySchedule } from "#checker/adapters/run/replay.ts";
+import { Run, type RunOptions } from "#checker/adapters/run/run.ts";
+import { LimitReachedError, type StopReason } from "#checker/core/explore/limits.ts";
+import { Random } from "#checker/methods/random.ts";
+import { formatWithThousandsSeparators } from "#traces/util/format.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
+import { FailureList, type FailureListener } from "./failure-list.ts";
+import { Guide } from "./guide.ts";
+import { drawSetup, takeMoves } from "./moves.ts";
+import { Nemesis } from "./nemesis.ts";
+import { createPermission, type Permission, type RemovableName } from "./profile.ts";
+import { Statistics } from "./statistics.ts";
+
+export interface SearchOptions extends AdapterOptions {
+  /** The number of commands that the search may give. Confirming and shrinking a failure come on top. */
+  readonly steps: number;
+  readonly seed: number;
+  /** The most processes of the adapter that search at a time. */
+  readonly jobs: number;
+  /** The sizes of the clusters, in place of the adapter's. Those clusters have no spares. */
+  readonly members?: readonly number[] | undefined;
+  readonly skip: readonly PropertyName[];
+  readonly without: readonly RemovableName[];
+  readonly maxRounds?: number | undefined;
+  readonly stopsAtFirst: boolean;
+  /** Is called when a failure is found, and again when it has been investigated. */
+  readonly onFailure: FailureListener;
+}
+
+/** Why a search has ended before its last step. */
+export type EarlyEnd = Exclude<StopReason, "states"> | "first" | "hang" | "deaths";
+
+export interface SearchResult {
+  /** The adapter's own answer. */
+  readonly hello: Hello;
+  readonly steps: number;
+  readonly earlyEnd: EarlyEnd | null;
+  readonly statistics: Statistics;
+  readonly failures: FailureList["failures"];
+}
+
+const resumedPercent = 60;
+/**
+ * The more runs are under way, the later each one ends. So a search adds lanes slowly, to report an easy bug
+ * early, and gives them up toward its end, so that its limit cuts few runs short.
+ */
+const stepsPerLane = { taken: 1500, left: 500 };
+/** Shrinking tries this many candidates at a time. More would mostly be tried in vain. */
+const shrinkingLanes = 4;
+/** A recovery with an election shows best whether timers repeat. The first such runs are repeated, and few others. */
+const repeatedRuns = { first: 4, interval: 200 };
+
+/** @throws UsageError if the adapter does not start or gives a wrong answer, or if an option has no effect on it. */
+export async function searchAdapter(options: SearchOptions): Promise<SearchResult> {
+  const pool = new AdapterPool(options);
+  try {
+    const hello = await pool.greet();
+    rejectNeedlessExclusions(hello, options);
+    return await new Search(pool, hello, options).perform();
+  } finally {
+    await pool.stop();
+  }
+}
+
+function rejectNeedlessExclusions({ ops }: Hello, { without }: SearchOptions): void {
+  const needless = optionalOps.find(
+    (op) => without.some((name) => name === op) && !ops?.includes(op),
+  );
+  if (needless !== undefined)
+    throw new UsageError(
+      `--without ${needless} has no effect, since the adapter does not list it.`,
+    );
+}
+
+class Search {
+  readonly #guide = new Guide();
+  readonly #statistics = new Statistics();
+  readonly #seeds: Random;
+  readonly #may: Permission;
+  readonly #runOptions: RunOptions;
+  readonly #failures: FailureList;
+  #stopReason: StopReason | null = null;
+  #startedRuns = 0;
+
+  constructor(
+    private readonly pool: AdapterPool,
+    private readonly hello: Hello,
+    private readonly options: SearchOptions,
+  ) {
+    const { skip, without, maxRounds, steps, jobs } = options;
+    this.#seeds = new Random(options.seed);
+    this.#may = createPermission(hello, without);
+    const ops = hello.ops?.filter((op) => !without.some((name) => name === op)) ?? [];
+    const common = { hello: { ...hello, ops }, skip, maxRounds };
+    this.#runOptions = { ...common, patience: patience.search, budget: { left: steps } };
+
+    const investigation: InvestigationOptions = {
+      ...options,
+      ...common,
+      patience: patience.full,
+      lanes: hello.clusters ? shrinkingLanes : Math.min(jobs, shrinkingLanes),
+      sizes: options.members ?? hello.sizes ?? range(1, maxMembers + 1),
+    };
+    this.#failures = new FailureList(investigation, this.#statistics, options.onFailure);
+  }
+
+  async perform(): Promise<SearchResult> {
+    const { jobs } = this.options;
+    try {
+      while (this.#takenSteps < this.options.steps && this.#findEarlyEnd() === null) {
+        // Once a process has died, each run gets one to itself, so that it is clear which run was the cause.
+        const isShared = this.hello.clusters === true && this.#failures.deaths === 0;
+        await this.pool.serve(isShared ? maxLanes : jobs, jobs, (lane, busyLanes) =>
+          this.#mayStartRun(busyLanes) ? this.#takeRun(lane, isShared) : null,
+        );
+        await this.#failures.investigateNew(this.#takenSteps, this.options.stopsAtFirst);
+      }
+    } catch (error) {
+      if (!(error instanceof LimitReachedError)) throw error;
+      this.#stopReason = error.stopReason;
+    }
+
+    return {
+      hello: this.hello,
+      steps: this.#takenSteps,
+      earlyEnd: this.#findEarlyEnd(),
+      statistics: this.#statistics,
+      failures: this.#failures.finish(this.#takenSteps),
+    };
+  }
+
+  get #takenSteps(): number {
+    return this.options.steps - this.#runOptions.budget.left;
+  }
+
+  #findEarlyEnd(): EarlyEnd | null {
+    if (this.#stopReason !== null && this.#stopReason !== "states") return this.#stopReason;
+    if (this.options.stopsAtFirst && this.#failures.failures.some(isConfirmed)) return "first";
+    return this.#failures.findReasonToGiveUp();
+  }
+
+  #mayStartRun(busyLanes: number): boolean {
+    const { left } = this.#runOptions.budget;
+    if (left === 0 || this.#failures.hasNew || this.#findEarlyEnd() !== null) return false;
+    return busyLanes <= Math.min(this.#takenSteps / stepsPerLane.taken, left / stepsPerLane.left);
+  }
+
+  async #takeRun(lane: Lane, isShared: boolean): Promise<void> {
+    const number = this.#startedRuns++;
+    const random = new Random(this.#seeds.drawInteger(2 ** 32));
+    const resumes = this.#may("resume") && random.happens(resumedPercent);
+    const prefix = resumes ? this.#guide.pickPrefix(random) : null;
+    const run = new Run(lane, prefix?.setup ?? this.#drawSetup(random), this.#runOptions);
+    const nemesis = new Nemesis(run, random, this.#guide, this.#may);
+
+    const isComplete = await this.#keepLimits(run.execute(() => takeMoves(nemesis, prefix)));
+    this.#statistics.addRun(run);
+    this.#rejectUncountableRounds(run);
+    this.#showProgress();
+    if (run.violation !== undefined) return this.#failures.add(run, this.#takenSteps, isShared);
+    if (!isComplete) return;
+
+    this.#guide.saveVisits(nemesis.visits);
+    const hasTimedElection = (run.recovery?.cost?.ticks ?? 0) > 0;
+    const isAmongFirst = hasTimedElection && this.#statistics.repeats.runs < repeatedRuns.first;
+    if (isAmongFirst || number % repeatedRuns.interval === 0)
+      await this.#keepLimits(this.#repeat(lane, run, isShared));
+  }
+
+  async #repeat(lane: Lane, run: Run, isShared: boolean): Promise<void> {
+    const repeat = await replaySchedule(lane, run.schedule, this.#runOptions, "similar");
+    if (repeat.violation?.death === undefined) this.#statistics.addRepeat(run, repeat);
+    if (repeat.violation !== undefined) this.#failures.add(repeat, this.#takenSteps, isShared);
+  }
+
+  #drawSetup(random: Random) {
+    const { members } = this.options;
+    const hasSpares = members === undefined && this.#may("add");
+    return drawSetup(random, members ?? this.hello.sizes ?? undefined, hasSpares);
+  }
+
+  /** Returns false if a limit has ended the work. */
+  async #keepLimits(work: Promise<void>): Promise<boolean> {
+    try {
+      await work;
+      return true;
+    } catch (error) {
+      if (!(error instanceof LimitReachedError)) throw error;
+      if (error.stopReason !== "states") this.#stopReason = error.stopReason;
+      return false;
+    }
+  }
+
+  #rejectUncountableRounds({ states }: Run): void {
+    const lacksTerm = states.some(({ isLeader, term }) => isLeader && term === undefined);
+    if (lacksTerm && this.options.maxRounds !== undefined)
+      throw new UsageError('--max-rounds needs the field "term" in the answers of the adapter.');
+  }
+
+  #showProgress(): void {
+    if (this.#statistics.runs % 16 !== 1) return;
+    const [taken, all] = [this.#takenSteps, this.options.steps].map(formatWithThousandsSeparators);
+    this.options.limits.progress.note(`searching: ${taken} of ${all} steps`);
+  }
+}

@@ -1,0 +1,46 @@
+/** Reads the flags that `test` shares with the replay of its runs. */
+
+import type { AdapterOptions } from "#checker/adapters/protocol/pool.ts";
+import { propertyNames, type PropertyName } from "#checker/adapters/run/properties.ts";
+import { maxCallMs } from "#checker/check/executors/endless-calls.ts";
+import { createProgressReporter } from "#checker/cli/output/status-line.ts";
+import { Limits } from "#checker/core/explore/limits.ts";
+import { formatUnknownNameError } from "#traces/util/suggest.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
+
+export interface AdapterFlags {
+  readonly skip?: readonly string[];
+  readonly maxSeconds?: number;
+  readonly quiet?: true;
+  readonly verbose?: true;
+}
+
+export function readAdapterFlags(
+  command: readonly string[],
+  { skip = [], maxSeconds = Infinity, quiet }: AdapterFlags,
+  signal: AbortSignal,
+): AdapterOptions & { skip: PropertyName[] } {
+  if (command[0] === "") throw new UsageError("the adapter's command is empty.");
+  const progress = createProgressReporter(quiet);
+  const limits = new Limits({ isInterrupted: () => signal.aborted, progress });
+  return {
+    command,
+    maxCallMs,
+    limits: limits.within(1000 * maxSeconds),
+    skip: parseNames("--skip", "property", skip, propertyNames),
+  };
+}
+
+/** @throws UsageError if a name is unknown. */
+export function parseNames<Name extends string>(
+  flag: string,
+  noun: string,
+  given: readonly string[],
+  known: readonly Name[],
+): Name[] {
+  return given.map((name) => {
+    const found = known.find((each) => each === name);
+    if (found !== undefined) return found;
+    throw new UsageError(`${flag}: ${formatUnknownNameError(noun, name, known)}`);
+  });
+}

@@ -1,0 +1,127 @@
+/** `quorate replay FILE -- COMMAND`: repeats a failure that `quorate test` has saved, in the user's adapter. */
+
+import { compact, isEqual } from "es-toolkit";
+
+import { findDifference, recordRun } from "#checker/adapters/failures/record.ts";
+import {
+  parseSavedRun,
+  repeatSavedRun,
+  type Repetition,
+} from "#checker/adapters/failures/repeat-saved.ts";
+import type { SavedRun } from "#checker/adapters/failures/saved-run.ts";
+import type { AdapterOptions } from "#checker/adapters/protocol/pool.ts";
+import type { Run } from "#checker/adapters/run/run.ts";
+import { toSavedRun } from "#checker/adapters/report/documents.ts";
+import { describeFailure, showCommand } from "#checker/adapters/report/wording.ts";
+import { exitCodes, type Answer } from "#checker/check/decide-answer.ts";
+import { runInterruptibly } from "#checker/cli/interrupt.ts";
+import { formatSections, formatVerdict, joinParagraphs } from "#checker/cli/output/layout.ts";
+import { formatRun } from "#checker/cli/output/test-screen.ts";
+import { readTextFile } from "#checker/options/user-files.ts";
+import { escapeUntrustedText, formatCountWithNoun, toPlainLine } from "#traces/util/format.ts";
+import { readAdapterFlags, type AdapterFlags } from "./adapter-flags.ts";
+import type { CommandContext } from "./options.ts";
+
+/** Returns the exit code. */
+export function replayInAdapter(
+  path: string,
+  command: readonly string[],
+  flags: AdapterFlags,
+  { out, err }: CommandContext,
+): Promise<number> {
+  const saved = parseSavedRun(readTextFile(path), path);
+  return runInterruptibly(async (signal) => {
+    const options = readAdapterFlags(command, flags, signal);
+    const onTraffic = flags.verbose && createTrafficPrinter(err);
+    const repetition = await repeatSavedRun(saved, { ...options, onTraffic });
+
+    const failed = selectFailedRuns(repetition.runs, saved);
+    const replays = { count: repetition.runs.length, reproduced: failed.length };
+    const shown = failed[0] && toSavedRun({ run: failed[0], replays, isShrunk: false }, command);
+    const { answer, text } = shown
+      ? { answer: "fail" as const, text: describeFailure(shown) }
+      : describeAbsence(saved, command, repetition);
+
+    const lines = joinParagraphs([
+      formatVerdict(answer, text),
+      shown ? formatRun(shown) : [],
+      formatSections({ Differs: listDifferences(saved, command, repetition, failed[0]) }),
+    ]);
+    out(lines.join("\n"));
+    return exitCodes[answer];
+  });
+}
+
+/** Returns the runs with the saved failure, or else those with the first other one. */
+function selectFailedRuns(runs: readonly Run[], { property, variety }: SavedRun): Run[] {
+  const violations = runs.flatMap(({ violation }) => violation ?? []);
+  const same = violations.find((each) => each.property === property && each.variety === variety);
+  const key = (same ?? violations[0])?.key;
+  return runs.filter(({ violation }) => violation !== undefined && violation.key === key);
+}
+
+/** A failure that came back only now and then may stay away ten times, so its absence decides nothing. */
+function describeAbsence(
+  { property, replays }: SavedRun,
+  command: readonly string[],
+  { runs, stopReason }: Repetition,
+): { answer: Answer; text: string } {
+  const count = formatCountWithNoun(runs.length, "replay");
+  const absence = `${property} did not fail again in ${count} with ${showCommand(command)}`;
+  if (stopReason !== null) {
+    const cause =
+      stopReason === "time" ? "--max-seconds ended the rest" : "the rest was interrupted";
+    return { answer: "unknown", text: `${absence}, and ${cause}.` };
+  }
+  if (replays.reproduced < replays.count || replays.count === 0) {
+    const then = `${replays.reproduced} of ${formatCountWithNoun(replays.count, "replay")}`;
+    return {
+      answer: "unknown",
+      text: `${absence}. But when it was found, it came back in only ${then}.`,
+    };
+  }
+  return {
+    answer: "pass",
+    text: `${absence}. Run quorate test to look for other ways to that failure.`,
+  };
+}
+
+function listDifferences(
+  saved: SavedRun,
+  command: readonly string[],
+  { hello, runs }: Repetition,
+  failed: Run | undefined,
+): string[] {
+  const run = failed ?? runs[0];
+  const difference = run && findDifference(saved, recordRun(run));
+  const place =
+    difference?.step === 0
+      ? "At the start"
+      : `In step ${difference?.step} of ${saved.steps.length}`;
+  const [then, now] = [saved.hello.network ?? "any", hello?.network ?? "any"];
+
+  return compact([
+    !isEqual(saved.command, command) && `The run was recorded with: ${showCommand(saved.command)}`,
+    failed &&
+      failed.violation!.property !== saved.property &&
+      `It then violated ${saved.property}.`,
+    hello && then !== now && `Its network was "${then}", and is now "${now}".`,
+    run &&
+      saved.setup.note !== undefined &&
+      run.optionsNote !== saved.setup.note &&
+      `Its options were: ${saved.setup.note}`,
+    difference && `${place}, ${toPlainLine(difference.text)}.`,
+  ]);
+}
+
+/** Prints the protocol of the first replay, since the others would only repeat it. */
+function createTrafficPrinter(err: CommandContext["err"]): AdapterOptions["onTraffic"] {
+  const marks = { command: ">", answer: "<", stderr: "!" };
+  let resets = 0;
+  return (text, stream) => {
+    if (stream === "command" && text.startsWith('{"op":"reset"')) resets += 1;
+    if (resets > 1) return;
+    for (const line of text.trimEnd().split("\n"))
+      err(`${marks[stream]} ${escapeUntrustedText(line.replaceAll("\t", "  "))}\n`);
+  };
+}

@@ -1,0 +1,186 @@
+/** Runs `quorate test`: searches, saves each failure at once, and then writes the report and the screen. */
+
+import { join } from "node:path";
+
+import { attempt } from "es-toolkit";
+
+import { violationOf, type Failure } from "#checker/adapters/failures/investigate.ts";
+import type { SavedRun } from "#checker/adapters/failures/saved-run.ts";
+import { maxLanes } from "#checker/adapters/protocol/pool.ts";
+import { maxMembers } from "#checker/adapters/protocol/schema.ts";
+import { buildTestReport, sortFailures, toSavedRun } from "#checker/adapters/report/documents.ts";
+import { FailureFiles } from "#checker/adapters/report/failure-files.ts";
+import { formatTestJunit } from "#checker/adapters/report/junit.ts";
+import { renderTestPage } from "#checker/adapters/report/page.tsx";
+import type { TestReport } from "#checker/adapters/report/schema.ts";
+import { removableNames } from "#checker/adapters/search/profile.ts";
+import { searchAdapter, type SearchOptions } from "#checker/adapters/search/search.ts";
+import { exitCodes } from "#checker/check/decide-answer.ts";
+import { countCores } from "#checker/check/executors/cores.ts";
+import { runInterruptibly } from "#checker/cli/interrupt.ts";
+import { formatTestScreen } from "#checker/cli/output/test-screen.ts";
+import { LimitReachedError } from "#checker/core/explore/limits.ts";
+import type { ProgressReporter } from "#checker/core/explore/progress-reporter.ts";
+import { serializeQuorateDocument } from "#traces/format/write.ts";
+import { parseDestination } from "#traces/save/destination.ts";
+import { OutputFolder } from "#traces/save/output-folder.ts";
+import { saveFile } from "#traces/save/save-files.ts";
+import { formatCountWithNoun, toPlainLine } from "#traces/util/format.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
+import { parseNames, readAdapterFlags, type AdapterFlags } from "./adapter-flags.ts";
+import type { CommandContext } from "./options.ts";
+
+export interface TestFlags extends AdapterFlags {
+  readonly members?: readonly string[];
+  readonly maxRounds?: number;
+  readonly without?: readonly string[];
+  readonly steps: number;
+  readonly seed: number;
+  readonly first?: true;
+  readonly jobs?: number;
+  readonly out?: string | false;
+  readonly format: "text" | "json" | "junit";
+}
+
+const defaultFolder = join("traces-out", "test");
+
+/** One thread checks the answers of all processes, and more than this would wait for it. */
+const maxDefaultJobs = 8;
+
+/** Returns the exit code. */
+export function runTestCommand(
+  command: readonly string[],
+  flags: TestFlags,
+  { out, note }: CommandContext,
+): Promise<number> {
+  return runInterruptibly(async (signal) => {
+    const startMs = performance.now();
+    const given = { ...readAdapterFlags(command, flags, signal), ...readSearchFlags(flags) };
+    const { progress } = given.limits;
+    const { folder, page } = await openDestination(flags.out);
+    const files = folder && new FailureFiles(folder.path, command);
+
+    const onFailure: SearchOptions["onFailure"] = (failure, stage) => {
+      // The screen can still show a failure that cannot be saved, so the search goes on.
+      const [error] = attempt(() => files?.save(failure));
+      if (error instanceof UsageError) note(error.message);
+      else if (error !== null) throw error as Error;
+      announce(failure, stage, files?.paths.get(failure), progress);
+    };
+    const options = { ...given, onFailure };
+    const result = await searchAdapter(options).catch(explainEarlyStop).finally(progress.done);
+    if (result === null) {
+      out('UNKNOWN  The adapter had not answered "hello" when the search was stopped.');
+      return exitCodes.unknown;
+    }
+
+    files?.dropCopies();
+    const seconds = (performance.now() - startMs) / 1000;
+    const report = buildTestReport(result, options, files?.paths ?? new Map(), seconds);
+    const runs = sortFailures(result.failures).map((failure) => toSavedRun(failure, command));
+    let savedPage;
+    try {
+      savedPage = await saveReport(report, runs, folder, page);
+    } finally {
+      out(formatOutput(report, runs, flags, savedPage));
+    }
+    return exitCodes[report.answer];
+  });
+}
+
+function readSearchFlags({
+  members,
+  without = [],
+  jobs,
+  skip,
+  maxRounds,
+  steps,
+  seed,
+  first,
+}: TestFlags) {
+  if (jobs !== undefined && jobs > maxLanes)
+    throw new UsageError(`--jobs ${jobs}: expected at most ${maxLanes}.`);
+  if (skip?.includes("ElectionRounds"))
+    throw new UsageError(
+      "--skip ElectionRounds: only --max-rounds checks that, so leave out that flag.",
+    );
+  return {
+    steps,
+    seed,
+    maxRounds,
+    members: members?.map(parseSize),
+    without: parseNames("--without", "move", without, removableNames),
+    jobs: jobs ?? Math.min(countCores(), maxDefaultJobs),
+    stopsAtFirst: first === true,
+  };
+}
+
+function parseSize(text: string): number {
+  const size = Number(text);
+  if (/^\d$/.test(text) && size >= 1 && size <= maxMembers) return size;
+  throw new UsageError(`--members ${text}: expected numbers from 1 to ${maxMembers}.`);
+}
+
+async function openDestination(
+  out: TestFlags["out"],
+): Promise<{ folder?: OutputFolder; page?: string }> {
+  if (out === false) return {};
+  if (out !== undefined && parseDestination(out, ["html"]) === "html") return { page: out };
+
+  const folder = new OutputFolder(out ?? defaultFolder, { isDefault: out === undefined });
+  // A folder that cannot be written is refused now, and not when there is a failure to lose.
+  await folder.save(() => new Map());
+  return { folder };
+}
+
+/** Only the greeting lets a limit through, since the search itself has a result however early it stops. */
+function explainEarlyStop(error: unknown): null {
+  if (error instanceof LimitReachedError) return null;
+  throw error;
+}
+
+function announce(
+  failure: Failure,
+  stage: "found" | "investigated",
+  file: string | undefined,
+  progress: ProgressReporter,
+): void {
+  if (stage === "investigated" && !failure.isShrunk) return;
+  const { property } = violationOf(failure);
+  const steps = formatCountWithNoun(failure.run.schedule.steps.length, "step");
+  const news =
+    stage === "found" ? `Found ${property} in a run of ${steps}` : `Shrunk ${property} to ${steps}`;
+  progress.print(file === undefined ? news : `${news}: ${toPlainLine(file)}`);
+}
+
+/** Returns the path of the page, if there is one. */
+async function saveReport(
+  report: TestReport,
+  runs: readonly SavedRun[],
+  folder: OutputFolder | undefined,
+  page: string | undefined,
+): Promise<string | undefined> {
+  if (page !== undefined) saveFile(page, await renderTestPage(report, runs));
+  if (folder === undefined) return page;
+
+  await folder.save(
+    async (directory) =>
+      new Map([
+        ["index.html", await renderTestPage(report, runs)],
+        ["report.json", serializeQuorateDocument(report, directory)],
+        ["junit.xml", formatTestJunit(report, runs)],
+      ]),
+  );
+  return join(folder.path, "index.html");
+}
+
+function formatOutput(
+  report: TestReport,
+  runs: readonly SavedRun[],
+  { format, verbose }: TestFlags,
+  page: string | undefined,
+): string {
+  if (format === "json") return serializeQuorateDocument(report).trimEnd();
+  if (format === "junit") return formatTestJunit(report, runs).trimEnd();
+  return formatTestScreen(report, runs, page, verbose === true).join("\n");
+}

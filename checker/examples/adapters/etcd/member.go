@@ -1,0 +1,288 @@
+package main
+
+import (
+	"crypto/rand"
+	"encoding/json"
+	"flag"
+	"fmt"
+	"io"
+	"log"
+	"math"
+	"strconv"
+
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
+)
+
+const electionTick = 4
+
+var hello = map[string]any{
+	"version":       1,
+	"electionTicks": 2 * electionTick,
+	"clusters":      true,
+	// The library advises against reusing the ID of a removed member, but survives it if that has kept its log.
+	"ops": []string{"read", "compact", "transfer", "add", "remove", "rejoin", "stall"},
+	// Its README says that removing one of two voters can leave the other stuck.
+	"limits": []string{"two-voters"},
+}
+
+// fixedOptions has the options that a flag has set. Each run draws the others.
+var fixedOptions = map[string]bool{}
+
+func init() {
+	for _, name := range []string{"pre-vote", "check-quorum"} {
+		flag.BoolFunc(name, "set this option in every run, or turn it off with =false", func(value string) (err error) {
+			fixedOptions[name], err = strconv.ParseBool(value)
+			return err
+		})
+	}
+	rand.Reader = &timeouts
+}
+
+// The library draws its timeouts from crypto/rand, so this replaces that source.
+var timeouts seededReader
+
+type seededReader struct{ seed int }
+
+func (r *seededReader) Read(p []byte) (int, error) {
+	p[0] = byte(r.seed % electionTick)
+	return 1, nil
+}
+
+func seedTimeouts(seed int) { timeouts.seed = seed }
+
+var silentLogger = &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}
+
+type cluster struct {
+	members []*member
+	// The body of a message is its position in this list.
+	messages []*pb.Message
+	note     string
+}
+
+func newCluster(size, voters, seed int) *cluster {
+	draw := func(name string) bool {
+		value, isFixed := fixedOptions[name]
+		drawn := seed&1 == 1
+		seed >>= 1
+		return value || drawn && !isFixed
+	}
+	config := raft.Config{
+		ElectionTick:      electionTick,
+		HeartbeatTick:     1,
+		PreVote:           draw("pre-vote"),
+		CheckQuorum:       draw("check-quorum"),
+		MaxSizePerMsg:     1 << 20,
+		MaxInflightMsgs:   8,
+		StepDownOnRemoval: true,
+		Logger:            silentLogger,
+	}
+	// Many bugs show only if an append ends before the log does, or if the window of appends is full.
+	if draw("small appends") {
+		config.MaxSizePerMsg = 1
+	}
+	if draw("small window") {
+		config.MaxInflightMsgs = 2
+	}
+
+	c := &cluster{note: fmt.Sprintf("PreVote %v, CheckQuorum %v, MaxSizePerMsg %d, MaxInflightMsgs %d",
+		config.PreVote, config.CheckQuorum, config.MaxSizePerMsg, config.MaxInflightMsgs)}
+	first := &pb.ConfState{Voters: []uint64{1, 2, 3, 4, 5}[:voters]}
+	for i := range size {
+		m := &member{MemoryStorage: raft.NewMemoryStorage(), cluster: c, config: config}
+		m.config.ID, m.config.Storage = uint64(i+1), m
+		m.synced = &pb.HardState{Term: new(uint64(1)), Commit: new(uint64(1))}
+		must(m.ApplySnapshot(&pb.Snapshot{Metadata: &pb.SnapshotMetadata{
+			Index: new(uint64(1)), Term: new(uint64(1)), ConfState: first,
+		}}))
+		c.members = append(c.members, m)
+	}
+	return c
+}
+
+type member struct {
+	cluster *cluster
+	config  raft.Config
+
+	// The disk. A restart keeps the log, but only the last hard state that had to be synced.
+	*raft.MemoryStorage
+	synced    *pb.HardState
+	isStalled bool
+
+	// The state machine.
+	values       []uint64
+	appliedIndex uint64
+	voters       *pb.ConfState
+
+	node *raft.RawNode
+	// The writes whose clients wait at this member, and the reads that wait for entries to be applied.
+	waiting map[uint64]bool
+	reads   []raft.ReadState
+}
+
+func (m *member) respond(c command) *answer {
+	m.perform(c)
+	a := &answer{}
+	for !m.isStalled && m.node.HasReady() {
+		m.handleReady(a)
+	}
+	for ; len(m.reads) > 0 && m.reads[0].Index <= m.appliedIndex; m.reads = m.reads[1:] {
+		id, _ := strconv.Atoi(string(m.reads[0].RequestCtx))
+		a.Reads = append(a.Reads, [2]int{id, len(m.values)})
+	}
+	m.describe(a)
+	return a
+}
+
+// perform ignores the errors with which the library refuses a request or a message.
+func (m *member) perform(c command) {
+	switch c.Op {
+	case "restart":
+		m.restart()
+	case "tick":
+		m.node.Tick()
+	case "deliver":
+		// The library may change a message, and this one may be delivered again.
+		_ = m.node.Step(proto.CloneOf(m.cluster.messages[c.Body]))
+	case "propose":
+		m.waiting[c.Arg] = m.node.Propose(strconv.AppendUint(nil, c.Arg, 10)) == nil
+	case "read":
+		m.node.ReadIndex(strconv.AppendUint(nil, c.Arg, 10))
+	case "transfer":
+		m.node.TransferLeader(c.Arg)
+	case "add":
+		_ = m.node.ProposeConfChange(&pb.ConfChange{Type: pb.ConfChangeAddNode.Enum(), NodeId: new(c.Arg)})
+	case "remove":
+		_ = m.node.ProposeConfChange(&pb.ConfChange{Type: pb.ConfChangeRemoveNode.Enum(), NodeId: new(c.Arg)})
+	case "compact":
+		m.compact()
+	case "stall", "sync":
+		m.isStalled = c.Op == "stall"
+	}
+}
+
+func (m *member) restart() {
+	m.loadSnapshot()
+	must(m.SetHardState(m.synced))
+	m.waiting, m.reads, m.isStalled = map[uint64]bool{}, nil, false
+	node, err := raft.NewRawNode(&m.config)
+	must(err)
+	m.node = node
+}
+
+// handleReady is the body of the loop that every user of the library writes.
+func (m *member) handleReady(a *answer) {
+	ready := m.node.Ready()
+	hasSnapshot := !raft.IsEmptySnap(ready.Snapshot)
+	if hasSnapshot {
+		must(m.ApplySnapshot(ready.Snapshot))
+		m.loadSnapshot()
+	}
+	must(m.Append(ready.Entries))
+	if !raft.IsEmptyHardState(ready.HardState) {
+		must(m.SetHardState(ready.HardState))
+	}
+	if ready.MustSync || hasSnapshot {
+		m.sync()
+	}
+
+	for _, entry := range ready.CommittedEntries {
+		m.apply(entry, a)
+	}
+	m.reads = append(m.reads, ready.ReadStates...)
+	m.node.Advance(ready)
+
+	for _, message := range ready.Messages {
+		body := len(m.cluster.messages)
+		m.cluster.messages = append(m.cluster.messages, message)
+		a.Sent = append(a.Sent, sent{message.GetTo(), pb.MessageType_name[int32(message.GetType())], body, summarize(message)})
+		if message.GetType() == pb.MsgSnap {
+			m.node.ReportSnapshot(message.GetTo(), raft.SnapshotFinish)
+		}
+	}
+}
+
+func (m *member) apply(entry *pb.Entry, a *answer) {
+	m.appliedIndex = entry.GetIndex()
+	if entry.GetType() == pb.EntryConfChange {
+		change := &pb.ConfChange{}
+		must(proto.Unmarshal(entry.Data, change))
+		m.voters = m.node.ApplyConfChange(change)
+	} else if len(entry.Data) > 0 {
+		value, err := strconv.ParseUint(string(entry.Data), 10, 64)
+		must(err)
+		m.values = append(m.values, value)
+		if m.waiting[value] {
+			a.Acked = append(a.Acked, value)
+		}
+	}
+}
+
+func (m *member) sync() {
+	m.synced, _, _ = m.InitialState()
+}
+
+// Snapshot gives the library the current state, because the stored snapshot may not know a new member.
+func (m *member) Snapshot() (*pb.Snapshot, error) {
+	term, _ := m.Term(m.appliedIndex)
+	data, err := json.Marshal(m.values)
+	metadata := &pb.SnapshotMetadata{Index: new(m.appliedIndex), Term: &term, ConfState: m.voters}
+	return &pb.Snapshot{Data: data, Metadata: metadata}, err
+}
+
+func (m *member) compact() {
+	snapshot, _ := m.Snapshot()
+	if _, err := m.CreateSnapshot(m.appliedIndex, m.voters, snapshot.Data); err != raft.ErrSnapOutOfDate {
+		must(err)
+		must(m.Compact(m.appliedIndex))
+		m.sync()
+	}
+}
+
+func (m *member) loadSnapshot() {
+	snapshot, _ := m.MemoryStorage.Snapshot()
+	m.appliedIndex, m.voters, m.values = snapshot.GetMetadata().GetIndex(), snapshot.GetMetadata().GetConfState(), nil
+	if len(snapshot.Data) > 0 {
+		must(json.Unmarshal(snapshot.Data, &m.values))
+	}
+}
+
+func (m *member) describe(a *answer) {
+	status := m.node.BasicStatus()
+	a.Applied, a.Voters = m.values, m.voters.GetVoters()
+	a.Leader, a.Term = status.RaftState == raft.StateLeader, status.GetTerm()
+	if m.isStalled {
+		// The storage lags behind the member, whose own log the API hides.
+		return
+	}
+
+	// The log begins with the last entry of the snapshot, whose term is still known.
+	first, _ := m.FirstIndex()
+	last, _ := m.LastIndex()
+	term, _ := m.Term(first - 1)
+	a.First, a.Commit = first-1, status.GetCommit()
+	a.Log = append(make([]uint64, 0, last+2-first), term)
+	entries, _ := m.Entries(first, last+1, math.MaxUint64)
+	for _, entry := range entries {
+		a.Log = append(a.Log, entry.GetTerm())
+	}
+}
+
+// summarize writes the note that a failure's table shows beside a message.
+func summarize(message *pb.Message) string {
+	note := strconv.AppendUint(append(make([]byte, 0, 64), "term "...), message.GetTerm(), 10)
+	add := func(name string, value uint64) {
+		if value != 0 {
+			note = strconv.AppendUint(append(note, name...), value, 10)
+		}
+	}
+	add(", index ", max(message.GetIndex(), message.GetSnapshot().GetMetadata().GetIndex()))
+	add(", logTerm ", message.GetLogTerm())
+	add(", entries ", uint64(len(message.Entries)))
+	add(", commit ", message.GetCommit())
+	if message.GetReject() {
+		note = append(note, ", rejected"...)
+	}
+	return string(note)
+}

@@ -1,0 +1,44 @@
+/** The model is the independent check of `quorate test`: its correct modules pass, and broken ones fail. */
+
+import { basename } from "node:path";
+
+import { expect } from "vitest";
+
+import { findCase } from "#test/support/corpus.ts";
+import { getTestSeed } from "#test/support/seeded.ts";
+import { extendedTest, slowTest } from "#test/support/suite.ts";
+import { listCorrectModules, searchModel } from "#test/tools/adapters/search.ts";
+
+for (const [name, property] of [
+  ["uptodate-index-only", "LeaderCompleteness"],
+  ["read-local", "LinearizableReads"],
+] as const) {
+  slowTest(`${name} violates ${property} behind the protocol`, async (context) => {
+    const { failures } = await searchModel(findCase(name), {
+      seed: getTestSeed(context),
+      steps: 1_000_000,
+    });
+    expect(failures.map(({ run }) => run.violation!.property)).toContain(property);
+  });
+}
+
+slowTest("etcd-3.6 passes behind the protocol, with every kind of request", async (context) => {
+  const { failures, statistics } = await searchModel("etcd-3.6", {
+    seed: getTestSeed(context),
+    steps: 15_000,
+  });
+  expect(failures).toStrictEqual([]);
+  const { stalls, ...others } = statistics.exercised;
+  expect(Math.min(...Object.values(others))).toBeGreaterThan(0);
+});
+
+for (const path of listCorrectModules()) {
+  extendedTest(`${basename(path)} passes behind the protocol`, async (context) => {
+    const { failures, statistics } = await searchModel(path, {
+      seed: getTestSeed(context),
+      steps: 20_000,
+    });
+    expect(failures.map(({ run }) => run.violation!.message)).toStrictEqual([]);
+    expect(statistics.exercised.writes).toBeGreaterThan(0);
+  });
+}

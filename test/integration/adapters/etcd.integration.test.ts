@@ -1,0 +1,69 @@
+/** Builds the example adapter for etcd's library, and tests that library as it is and with planted bugs. */
+
+import { mkdtempSync, readFileSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+
+import { afterAll, expect, test, vi } from "vitest";
+
+import { isConfirmed } from "#checker/adapters/failures/investigate.ts";
+import type { TestReport } from "#checker/adapters/report/schema.ts";
+import { spawnQuorate } from "#test/support/processes.ts";
+import { getTestSeed } from "#test/support/seeded.ts";
+import { extendedTest, selectBySuite } from "#test/support/suite.ts";
+import { buildEtcdAdapter, buildPlantedAdapter } from "#test/tools/adapters/build.ts";
+import { plantedBugs } from "#test/tools/adapters/planted-bugs.ts";
+import { searchCommand } from "#test/tools/adapters/search.ts";
+
+const directory = mkdtempSync(join(tmpdir(), "quorate-"));
+afterAll(() => {
+  vi.unstubAllEnvs();
+  rmSync(directory, { recursive: true });
+});
+const [adapter, planted] = [buildEtcdAdapter(directory), buildPlantedAdapter(directory)];
+
+test("the unchanged library shows no violation", async (context) => {
+  const steps = selectBySuite({ fast: 150_000, slow: 150_000, extended: 1_000_000 });
+  const { failures, statistics } = await searchCommand([adapter], {
+    seed: getTestSeed(context),
+    steps,
+  });
+  expect(failures.map(({ run }) => run.violation!.message)).toStrictEqual([]);
+  expect(Math.min(...Object.values(statistics.exercised))).toBeGreaterThan(10);
+  expect(statistics.repeats.differing).toBe(0);
+});
+
+test("a follower that returns deposes the leader only without PreVote", async (context) => {
+  const search = async (flag: string) => {
+    const options = { seed: getTestSeed(context), steps: 60_000, members: [3] };
+    return (await searchCommand([adapter, flag], options)).statistics.incidents;
+  };
+  const [without, withPreVote] = [await search("-pre-vote=false"), await search("-pre-vote")];
+  expect(Math.min(without.runs, withPreVote.runs)).toBeGreaterThan(0);
+  expect([without.deposed, withPreVote.deposed]).toStrictEqual([without.runs, 0]);
+});
+
+test("a failure replays with the bug, and not without it", async () => {
+  const out = join(directory, "out");
+  const bug = { BUG: "read-before-own-commit" };
+  expect(await spawnQuorate(["test", "--first", "--out", out, "--", planted], bug).ended).toBe(1);
+
+  const { failures } = JSON.parse(readFileSync(join(out, "report.json"), "utf8")) as TestReport;
+  const replay = (program: string) =>
+    spawnQuorate(["replay", failures[0]!.file!, "--", program], bug);
+  expect([await replay(planted).ended, await replay(adapter).ended]).toStrictEqual([1, 0]);
+});
+
+const oneOfEachKind = ["vote-not-synced", "figure-8", "two-changes-at-once", "transfer-never-ends"];
+
+for (const bug of Object.keys(plantedBugs)) {
+  const define = oneOfEachKind.includes(bug) ? test : extendedTest;
+  define(`the planted bug ${bug} is found and confirmed`, async (context) => {
+    vi.stubEnv("BUG", bug);
+    const { failures } = await searchCommand([planted], {
+      seed: getTestSeed(context),
+      steps: 1_000_000,
+    });
+    expect(failures.some(isConfirmed)).toBe(true);
+  });
+}

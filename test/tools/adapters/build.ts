@@ -1,0 +1,57 @@
+/** Builds the example adapter for etcd's library, with the library as it is or with the planted bugs. */
+
+import { execFileSync } from "node:child_process";
+import { chmodSync, cpSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
+import { join } from "node:path";
+
+import { repositoryRoot } from "#test/support/repository.ts";
+import { plantedBugs } from "./planted-bugs.ts";
+
+const example = join(repositoryRoot, "checker/examples/adapters/etcd");
+const library = "go.etcd.io/raft/v3";
+
+const go = (cwd: string, ...args: string[]): string =>
+  execFileSync("go", args, { cwd, encoding: "utf8" });
+
+/** Returns the path of the program, which it puts into `directory`. */
+export function buildEtcdAdapter(directory: string): string {
+  const program = join(directory, "etcd-adapter");
+  go(example, "build", "-buildvcs=false", "-o", program, ".");
+  return program;
+}
+
+/** Like {@link buildEtcdAdapter}, but the program has the bug that its variable BUG names. */
+export function buildPlantedAdapter(directory: string): string {
+  const [source, copy] = [join(directory, "adapter"), join(directory, "raft")];
+  cpSync(example, source, { recursive: true });
+  const { Dir } = JSON.parse(go(source, "mod", "download", "-json", library)) as { Dir: string };
+  cpSync(Dir, copy, { recursive: true });
+  // Go's cache of modules is read-only.
+  for (const name of ["", ...readdirSync(copy, { recursive: true, encoding: "utf8" })])
+    chmodSync(join(copy, name), 0o755);
+  plantBugs(copy);
+
+  const program = join(directory, "planted-adapter");
+  go(source, "mod", "edit", `-replace=${library}=../raft`);
+  go(source, "build", "-buildvcs=false", "-trimpath", "-o", program, ".");
+  return program;
+}
+
+function plantBugs(copy: string): void {
+  writeFileSync(
+    join(copy, "bug.go"),
+    'package raft\n\nimport "os"\n\nvar bug = os.Getenv("BUG")\n',
+  );
+  const originals = new Map<string, string>();
+  for (const [name, [file, find, replacement]] of Object.entries(plantedBugs)) {
+    const path = join(copy, file);
+    const text = readFileSync(path, "utf8");
+    if (!originals.has(file)) originals.set(file, text);
+    if (originals.get(file)!.split(find).length !== 2 || !text.includes(find))
+      throw new Error(`${name}: expected one place in ${file} with ${find}`);
+    writeFileSync(
+      path,
+      text.replace(find, replacement.replaceAll(/\bON\b/g, `(bug == "${name}")`)),
+    );
+  }
+}
