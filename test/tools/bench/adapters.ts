@@ -1,0 +1,109 @@
+/** Measures `quorate test`: its speed with the adapter for etcd's library, and how soon it finds each bug. */
+
+import { spawnSync } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+
+import { Limits } from "#checker/core/explore/limits.ts";
+import { bundledCliCommand } from "#test/support/processes.ts";
+import { buildEtcdAdapter, buildPlantedAdapter } from "#test/tools/adapters/build.ts";
+import { plantedBugs } from "#test/tools/adapters/planted-bugs.ts";
+import { modelCommand, searchCommand } from "#test/tools/adapters/search.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
+import { listBrokenVariants } from "./detection.ts";
+import { startTable } from "./table.ts";
+
+export interface AdapterBenchmarkOptions {
+  readonly seeds: readonly number[];
+  readonly steps: number;
+}
+
+export const listAdapterBenchmarks = (): string[] => [
+  "speed",
+  ...Object.keys(plantedBugs).map((bug) => `planted/${bug}`),
+  ...listBrokenVariants().map(({ name }) => `model/${name}`),
+];
+
+export async function measureAdapters(
+  names: readonly string[],
+  options: AdapterBenchmarkOptions,
+): Promise<void> {
+  const directory = mkdtempSync(join(tmpdir(), "quorate-"));
+  try {
+    if (names.includes("speed")) measureSpeed(buildEtcdAdapter(directory), options.steps);
+
+    const bugs = Object.keys(plantedBugs).filter((bug) => names.includes(`planted/${bug}`));
+    if (bugs.length > 0) {
+      const adapter = buildPlantedAdapter(directory);
+      await measureFinds(
+        bugs.map((bug) => [bug, ["env", `BUG=${bug}`, adapter]]),
+        options,
+      );
+    }
+
+    const variants = listBrokenVariants().filter(({ name }) => names.includes(`model/${name}`));
+    if (variants.length > 0)
+      await measureFinds(
+        variants.map(({ name, argument }) => [name, modelCommand(argument)]),
+        options,
+      );
+  } finally {
+    rmSync(directory, { recursive: true });
+  }
+}
+
+/** The shell's `time` includes the adapter's processes. */
+function measureSpeed(adapter: string, steps: number): void {
+  const printRow = startTable({ steps: 9, "wall s": 6, "CPU s": 6, "steps per CPU s": 15 });
+  const command = [
+    ...bundledCliCommand,
+    "test",
+    "--quiet",
+    "--no-out",
+    "--steps",
+    `${steps}`,
+    "--",
+    adapter,
+  ];
+  const script = 'TIMEFORMAT="%R %U %S"; time "$@"';
+  const { stderr } = spawnSync("bash", ["-c", script, "bash", ...command], { encoding: "utf8" });
+  const [wall, user, system] = stderr.trim().split(" ").map(Number);
+  const cpu = user! + system!;
+  printRow([steps, wall!.toFixed(1), cpu.toFixed(1), Math.round(steps / cpu)]);
+}
+
+async function measureFinds(
+  commands: readonly (readonly [name: string, command: string[]])[],
+  { seeds, steps }: AdapterBenchmarkOptions,
+): Promise<void> {
+  const printRow = startTable({ bug: 52, seed: 4, "found after": 11, property: 24 });
+  let finds = 0;
+  for (const seed of seeds) {
+    for (const [name, command] of commands) {
+      const find = await findFirstFailure(command, seed, steps);
+      if (find.foundAfter !== null) finds += 1;
+      printRow([name, seed, find.foundAfter ?? "", find.detail]);
+    }
+  }
+  console.log(
+    `\n${finds} of ${seeds.length * commands.length} searches found a failure within ${steps} steps.`,
+  );
+}
+
+/** Both adapters are deterministic, so this spares the time that confirming and shrinking would take. */
+async function findFirstFailure(command: readonly string[], seed: number, steps: number) {
+  let isFound = false;
+  const limits = new Limits({ hasEnded: () => isFound });
+  try {
+    const onFailure = () => void (isFound = true);
+    const [failure] = (await searchCommand(command, { seed, steps, limits, onFailure })).failures;
+    return {
+      foundAfter: failure?.foundAfter ?? null,
+      detail: failure?.run.violation!.property ?? "",
+    };
+  } catch (error) {
+    if (!(error instanceof UsageError)) throw error;
+    return { foundAfter: null, detail: error.message.split("\n")[0]! };
+  }
+}
