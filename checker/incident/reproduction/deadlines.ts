@@ -48,12 +48,23 @@ export class Deadlines {
   readonly #rules: readonly RaftRules[];
   readonly #timing: EpisodeTimingConstraints;
   readonly #lookAhead: LookAhead;
+  /** The lines that reject a pre-vote for a later term. A lease does not stop one for the voter's own. */
+  readonly #rejectionsOfLaterTerms: ReadonlySet<EpisodeLine>;
 
   /** @param rules - Those of each member. */
   constructor(rules: readonly RaftRules[], timing: EpisodeTimingConstraints, lookAhead: LookAhead) {
     this.#rules = rules;
     this.#timing = timing;
     this.#lookAhead = lookAhead;
+
+    // A pre-candidate logs its own term, but asks for the next.
+    const rejections = [...lookAhead.messages.arrivalsByRequest].filter(
+      ([request, { line, type }]) =>
+        type === "MsgPreVote" &&
+        line.kind === "rejectedVote" &&
+        request.fields.term! >= line.fields.term,
+    );
+    this.#rejectionsOfLaterTerms = new Set(rejections.map(([, { line }]) => line));
   }
 
   /** Returns a member's deadline with the fewest spare ticks, or null if it has none. */
@@ -124,7 +135,9 @@ export class Deadlines {
   }
 
   /** A follower with a lease ignores every request for its vote, unless it is for a transfer. */
-  #showsExpiredLease({ kind, fields }: EpisodeLine): boolean {
+  #showsExpiredLease(line: EpisodeLine): boolean {
+    const { kind, fields } = line;
+    if (kind === "rejectedVote") return this.#rejectionsOfLaterTerms.has(line);
     if (kind === "castVote") return fields.type === "MsgPreVote";
     return (
       kind === "higherTerm" && fields.type === "MsgVote" && !this.#isTransfer(fields.messageTerm)

@@ -165,6 +165,7 @@ function listWaysToSilence(
 ): Fault[] {
   const { members, time, context } = execution;
   const everyone = [...members.keys()];
+  if (outlastsSplit(execution, leader)) return [];
   if (execution.mayHaveExited(leader))
     return [{ kind: "crash", cost: costs.fault, struck: [leader, ...exiting], cutOff: everyone }];
 
@@ -183,6 +184,12 @@ function listWaysToSilence(
   const cost = hasToCampaign ? costs.fault : costs.unlikelyFault;
   return [{ kind: "isolate", cost, ...alone }, pause];
 }
+
+/** A leader that keeps its office through a split logs no election line, but its followers hear from it again. */
+const outlastsSplit = (execution: GuidedExecution, leader: MemberIndex): boolean =>
+  execution.context.split.size > 0 &&
+  execution.getNextLine(leader) === undefined &&
+  execution.context.lookAhead.findNextContact(execution.time, leader) !== undefined;
 
 /** A pause fits best if it outlasts an election timeout, and the leader's next line needs no tick. */
 function costOfLeaderPause(execution: GuidedExecution, leader: MemberIndex): number {

@@ -46,6 +46,9 @@ export function mayBeArrivalOf(arrival: LoggedArrival, message: Message): boolea
   return term === null || term === message.term;
 }
 
+const isPreVoteAnswer = (line: EpisodeLine | undefined): boolean =>
+  (line?.kind === "castVote" || line?.kind === "rejectedVote") && line.fields.type === "MsgPreVote";
+
 export class LookAhead {
   readonly messages: LoggedMessages;
   readonly #members: readonly EpisodeMember[];
@@ -65,6 +68,14 @@ export class LookAhead {
   /** Returns undefined if the member has no further line, or if there is no such member. */
   getNextLine(time: ExecutionTime, member: MemberIndex): EpisodeLine | undefined {
     return this.#members[member]?.lines?.[time.cursors[member]!];
+  }
+
+  /** Returns the same time, as if a member had printed the answers to pre-votes that are its next lines. */
+  skipPreVoteAnswers(time: ExecutionTime, member: MemberIndex): ExecutionTime {
+    const lines = this.#members[member]!.lines ?? [];
+    let cursor = time.cursors[member]!;
+    while (isPreVoteAnswer(lines[cursor])) cursor += 1;
+    return { ...time, cursors: time.cursors.with(member, cursor) };
   }
 
   /** Tests whether no pending line shows that the member's current process is running. */

@@ -26,6 +26,7 @@ import { electionLineKinds } from "./expected-lines.ts";
 import { isRunning, type GuidedExecution } from "./guided-execution.ts";
 import { isAheadOf } from "./initial-logs.ts";
 import { crossesSplit } from "./split-network.ts";
+import type { ExecutionTime } from "./timing.ts";
 
 /** Takes all steps that need no choice, but none after the last line. */
 export function settle(execution: GuidedExecution): void {
@@ -98,7 +99,8 @@ function spoilsLaterLine(
 ): boolean {
   return (
     growsLogTooFar(execution, receiver, after) ||
-    missesDeadline(execution, receiver, after) ||
+    missesDeadline(execution, receiver, after, execution.time) ||
+    (isAtSplit(execution, message) && delaysLaterCampaign(execution, receiver, after)) ||
     sent.some((reply) => contradictsLoggedVote(execution, receiver, reply)) ||
     mustArriveOutdated(execution, message)
   );
@@ -115,13 +117,28 @@ function growsLogTooFar(execution: GuidedExecution, member: MemberIndex, after: 
 }
 
 /** A delivery is not to blame for a deadline that was already missed by as much. */
-function missesDeadline(execution: GuidedExecution, member: MemberIndex, after: Member): boolean {
-  const { context, time, members } = execution;
+function missesDeadline(
+  execution: GuidedExecution,
+  member: MemberIndex,
+  after: Member,
+  time: ExecutionTime,
+): boolean {
+  const { context, members } = execution;
   const deadline = context.deadlines.findMostUrgent(time, after, members);
   if (deadline === null || deadline.spareTicks >= 0) return false;
 
-  const earlier = execution.findDeadline(member);
+  const earlier = context.deadlines.findMostUrgent(time, members[member]!, members);
   return earlier === null || deadline.spareTicks < earlier.spareTicks;
+}
+
+/** Members that are cut off together answer each other's pre-votes, which resets no timer, before they time out. */
+function delaysLaterCampaign(
+  execution: GuidedExecution,
+  member: MemberIndex,
+  after: Member,
+): boolean {
+  const later = execution.context.lookAhead.skipPreVoteAnswers(execution.time, member);
+  return missesDeadline(execution, member, after, later);
 }
 
 /** The votes of a member without a log show only in the candidates' lines. */
