@@ -79,7 +79,7 @@ function estimateCostMs(
   }
   if (!keepsOffice(outage, logs)) return lengthMs;
 
-  // A leader that is paused together with a follower stays in office, but serves nobody meanwhile.
+  // A leader that stalls for a part of the time stays in office, but serves nobody meanwhile.
   const [stall] = selectFacts(outage.evidence, "stalled");
   return Math.min(lengthMs, stall?.durationMs ?? 0);
 }

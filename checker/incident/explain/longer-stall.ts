@@ -12,8 +12,8 @@ import { findLeadInMs, measureOutage, stableTimeouts, type Outage } from "./outa
 type Stall = FactOf<"stalled">;
 
 /**
- * Returns one stall for each member that took part in the longest such trouble. It is empty
- * unless they stopped the leader or left it no quorum, at a time without an outage.
+ * Returns one stall for each member that took part in the longest such trouble. It is empty unless they stopped
+ * the leader or left it no quorum, at a time without an outage.
  */
 export function findLongerStalls(explained: Outage, all: readonly Outage[], logs: Logs): Stall[] {
   const length = measureOutage(explained, logs);
@@ -32,7 +32,7 @@ export function findLongerStalls(explained: Outage, all: readonly Outage[], logs
   return [];
 }
 
-/** Lists the worst stall of each member that shares at least `minMs` with a given one. */
+/** Lists one stall of each member that shares at least `minMs` with a given one. */
 function listSimultaneous(stall: Stall, all: readonly Stall[], minMs: number): Stall[] {
   const startMs = stall.timeMs - stall.durationMs;
   const sharing = sliceByTime(all, startMs + minMs, stall.timeMs + stall.durationMs).filter(

@@ -51,10 +51,7 @@ export function findSignOfLeader(outage: Outage, logs: Logs): Fact | undefined {
   const { trigger, last, formerLeader, members, isClusterWide, timeoutMs } = outage;
   if (isClusterWide || formerLeader === null || members.includes(formerLeader)) return undefined;
   const own = sliceByTime(logs.listFactsOf(formerLeader), trigger.timeMs, last.timeMs - timeoutMs);
-  // A process that was paused can also be killed and started again, or report that it was.
-  return own[0] !== undefined &&
-    isKind(own[0], "refused", "connected", "disconnected") &&
-    !own.some(({ kind }) => kind === "stalled")
-    ? own[0]
-    : undefined;
+  // A leader that reports a stall, or that starts, may well have been paused until then.
+  if (own.some((fact) => isKind(fact, "stalled", "started"))) return undefined;
+  return own.find((fact) => isKind(fact, "refused", "connected", "disconnected"));
 }

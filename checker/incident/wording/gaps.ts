@@ -206,15 +206,16 @@ const voteRequestKinds = ["castVote", "rejectedVote", "leaseNotExpired"];
 const maxFailedStartMs = 1000;
 
 const showsOnlyFailedStarts = ({ members }: LogHistory): boolean =>
-  members.length > 0 &&
-  members.every(({ raft }) => raft.length === 0) &&
-  members.every(({ processes, server }) =>
-    [...groupToMap(server, ({ process }) => process)].every(([process, lines]) => {
-      const { begins, end } = processes[process]!;
-      const runMs = (lines.at(-1)!.timestamp?.ms ?? Infinity) - (lines[0]!.timestamp?.ms ?? 0);
-      return begins && end === "panic" && runMs <= maxFailedStartMs;
-    }),
-  );
+  members.length > 0 && members.every(hasOnlyFailedToStart);
+
+function hasOnlyFailedToStart({ raft, server, processes }: MemberHistory): boolean {
+  if (raft.length > 0) return false;
+  return [...groupToMap(server, ({ process }) => process)].every(([process, lines]) => {
+    const { begins, end } = processes[process]!;
+    const runMs = (lines.at(-1)!.timestamp?.ms ?? Infinity) - (lines[0]!.timestamp?.ms ?? 0);
+    return begins && end === "panic" && runMs <= maxFailedStartMs;
+  });
+}
 
 /** The lines that Raft logs as warnings. */
 const warningKinds = ["quorumNotActive", "tickMissed", "changeNotApplied", "notPromotable"];
