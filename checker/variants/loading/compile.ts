@@ -41,7 +41,7 @@ export function compileModule(file: string): CompiledScript {
     if (tryStat(path)!.size > inputLimits.sourceBytes) readSource(path);
     const { outputFiles, metafile } = bundle(path, urlLiteral);
     const inputs = Object.keys(metafile.inputs);
-    const sources = inputs.map((input) => readSource(resolve(dirname(path), input)));
+    const sources = inputs.map((input) => readInput(input, dirname(path)));
     if (sources.some((text) => text.includes("import.meta"))) sources.push(urlLiteral);
     return { script: outputFiles[0]!.text, hash: hashSourceTexts(sources) };
   } catch (error) {
@@ -52,6 +52,21 @@ export function compileModule(file: string): CompiledScript {
 }
 
 const readSource = (path: string): string => readInputFile(path, inputLimits.sourceBytes);
+
+/**
+ * Returns the text behind one of esbuild's names for its inputs. Not all of them are paths:
+ *
+ *     config.json with { type: 'json' }     a file that is imported in two ways
+ *     helper.mjs?v=2                        a file with a query or a fragment
+ *     <data:text/javascript,…>              no file. Its text is part of the file that imports it
+ */
+function readInput(name: string, directory: string): string {
+  // A directory's or a file's own name may have such characters too, so the longest that exists counts.
+  const ends = [...name.matchAll(/ with \{|[?#]|$/g)].map(({ index }) => index).reverse();
+  const paths = ends.map((end) => resolve(directory, name.slice(0, end)));
+  const path = paths.find((each) => tryStat(each)?.isFile());
+  return path === undefined ? name : readSource(path);
+}
 
 /** @param urlLiteral - The code that replaces `import.meta.url`, which CommonJS lacks. */
 function bundle(path: string, urlLiteral: string) {
