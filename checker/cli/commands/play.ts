@@ -41,7 +41,7 @@ export function addPlayCommand(program: Command, { out }: CommandContext): void 
       else await folder.save(() => new Map([["index.html", page]]));
       const file = kind === "html" ? path : join(folder.path, "index.html");
       const note =
-        script === null ? "" : " It contains the module's code, and every file that it imports.";
+        script === null ? "" : " It contains the module's code, and what that uses of its imports.";
       out(`Open ${file} in a browser.${note}`);
     });
 }
