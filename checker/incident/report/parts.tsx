@@ -1,9 +1,11 @@
 /** The small components that the sections of the page share. */
 
+import { useContext } from "preact/hooks";
+
 import { formatCitation } from "#checker/incident/wording/statement.ts";
 import { Prose } from "#traces/render/html/page-helpers.tsx";
-import { toPlainLine } from "#traces/util/format.ts";
 import type { Statement } from "#checker/incident/schema.ts";
+import { LineFormatterContext } from "./cited-lines.ts";
 
 interface StatementsProps {
   readonly heading?: string;
@@ -27,6 +29,7 @@ export function Statements({ heading, statements, files }: StatementsProps) {
 /** A click on a statement unfolds its lines. */
 export function Cited({ statement, files }: { statement: Statement; files: readonly string[] }) {
   const { text, lines } = statement;
+  const formatLine = useContext(LineFormatterContext);
   if (lines.length === 0)
     return (
       <div class="statement">
@@ -38,7 +41,7 @@ export function Cited({ statement, files }: { statement: Statement; files: reado
       <summary>
         <Prose text={text} /> <span class="location">{formatCitation(statement, files)}</span>
       </summary>
-      <pre>{lines.map((each) => `${toPlainLine(each.file)}:${each.line}  ${each.text}\n`)}</pre>
+      <pre>{lines.map((each) => `${formatLine(each)}\n`)}</pre>
     </details>
   );
 }

@@ -1,7 +1,7 @@
 /** Tests that `--out` means the same for every command, and that none replaces what is the user's. */
 
 import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { join, resolve } from "node:path";
 
 import { describe, expect } from "vitest";
 
@@ -34,6 +34,20 @@ describe.for([
     expect(err).toContain("has been edited since quorate wrote it");
     expect([code, read(page) === edited]).toEqual([2, true]);
   });
+});
+
+slowTest("incident's page gives each cited line its time and its member", async (context) => {
+  const directory = createTempDirectory(context);
+  await runQuorate(
+    "incident",
+    resolve("checker/examples/two-killed"),
+    "--quiet",
+    "--out",
+    directory,
+  );
+  const blocks = read(join(directory, "index.html")).match(/(?<=<pre>)[^<]+/g)!;
+  for (const line of blocks.join("").trimEnd().split("\n"))
+    expect(line).toMatch(/^(\w)\.log\.gz:\d+ {2}\d\d:\d\d:\d\d {2}\1 {2}\S/);
 });
 
 slowTest("incident keeps an edited scenario, which a check still reads", async (context) => {

@@ -1,0 +1,47 @@
+/**
+ * Says when a cited line was written, and by which member. The line's own text has only IDs:
+ *
+ *     mn-1.log:46  05:51:09  mn-1  4bc7141c11bf71da became candidate at term 153
+ */
+
+import { compact } from "es-toolkit";
+import { createContext } from "preact";
+
+import type { Statement } from "#checker/incident/schema.ts";
+import { listInputPaths } from "#checker/incident/wording/explanation.ts";
+import type { LogHistory } from "#traces/logs/history/history.ts";
+import { formatTimeOfDay } from "#traces/logs/history/timestamps.ts";
+import { hideLocalPaths } from "#traces/util/files.ts";
+import { toPlainLine } from "#traces/util/format.ts";
+import { groupToMap } from "#traces/util/group.ts";
+
+type CitedLine = Statement["lines"][number];
+type LineFormatter = (cited: CitedLine) => string;
+
+export const LineFormatterContext = createContext<LineFormatter>(({ text }) => text);
+
+export function createLineFormatter(history: LogHistory): LineFormatter {
+  // A report names its files without their local paths.
+  const paths = listInputPaths(history);
+  const sharedPaths = hideLocalPaths(paths, paths);
+
+  const entries = history.members.flatMap(({ name, raft, server }) =>
+    [...raft, ...server].map((entry) => ({ name, entry })),
+  );
+  const byLineNumber = groupToMap(entries, ({ entry }) => entry.location.line);
+
+  return ({ file, line, text }) => {
+    const path = paths[sharedPaths.indexOf(file)];
+    // Several entries can share a line of a file.
+    const { name, entry } =
+      byLineNumber
+        .get(line)
+        ?.find(
+          (each) => each.entry.location.file === path && toPlainLine(each.entry.text) === text,
+        ) ?? {};
+    const time = entry && formatTimeOfDay(entry.timestamp);
+    return compact([`${file}:${line}`, time, name, text])
+      .map(toPlainLine)
+      .join("  ");
+  };
+}
