@@ -8,11 +8,13 @@ import { useMemo, useState } from "preact/hooks";
 
 import { escapeInvisibleCharacters } from "#traces/render/html/page-data.ts";
 import { Prose } from "#traces/render/html/page-helpers.tsx";
+import { savedTraceName } from "#traces/render/replay-command.ts";
 import { getTip, type Branch } from "./branch.ts";
 import { Help, useMoveKeys, withKey } from "./keys.tsx";
 import { CommonMoves, OccasionalMoves } from "./member-menu.tsx";
 import { choosePreVoteMove, describeFailure, listNextSteps } from "./moves.ts";
-import { savePage, saveTrace } from "./save.ts";
+import { saveBranch } from "./record.ts";
+import { copyLink, savePage, saveTrace } from "./save.ts";
 import type { Session } from "./session.ts";
 
 interface SessionProps {
@@ -25,7 +27,7 @@ interface BranchProps extends SessionProps {
 }
 
 export function Tools({ session }: SessionProps) {
-  const { start, position } = session.state;
+  const { start } = session.state;
   return (
     <>
       <StepField session={session} />
@@ -34,7 +36,7 @@ export function Tools({ session }: SessionProps) {
       ) : (
         <button
           {...withKey("undo")}
-          aria-disabled={!position?.previous}
+          aria-disabled={!session.canUndo}
           onClick={() => session.undo()}
         >
           Undo
@@ -93,18 +95,40 @@ function StartSelect({ session }: SessionProps) {
   );
 }
 
-/** The moves that concern the whole cluster, and the ways to save. */
-export function ClusterMenu({ session, branch }: BranchProps) {
-  function saveAsPage(): void {
-    session.saveLink();
-    session.say(savePage());
-  }
-  function saveAsTrace(): void {
-    session.saveLink();
-    void saveTrace(session.getPlayedBranch()).catch(describeFailure).then(session.say);
-  }
+/** The moves that concern the whole cluster, if the page allows any, and the ways to save. */
+export function MoreMenu({ session, branch }: SessionProps & { readonly branch: Branch | null }) {
   return (
     <div onClickCapture={closeMenu}>
+      {branch && <ClusterMoves session={session} branch={branch} />}
+      <SaveButtons session={session} />
+      <button popovertarget="help">Keys (?)</button>
+    </div>
+  );
+}
+
+function SaveButtons({ session }: SessionProps) {
+  const { step } = session.playback;
+  async function saveAsTrace(): Promise<string> {
+    const untouched = session.getUntouchedTrace();
+    if (untouched !== null) return saveTrace(untouched, savedTraceName);
+    return saveTrace(await saveBranch(session.getPlayedBranch()), "what-if.trace.json");
+  }
+  function run(save: () => Promise<string> | string): void {
+    session.saveLink();
+    void Promise.resolve(save()).catch(describeFailure).then(session.say);
+  }
+  return (
+    <>
+      <button onClick={() => run(() => copyLink(step))}>Copy link</button>
+      <button onClick={() => run(() => savePage(step))}>Save page</button>
+      <button onClick={() => run(saveAsTrace)}>Save trace</button>
+    </>
+  );
+}
+
+function ClusterMoves({ session, branch }: BranchProps) {
+  return (
+    <>
       <button {...withKey("deliverAll")} onClick={() => session.move("deliver")}>
         Deliver everything
       </button>
@@ -116,10 +140,7 @@ export function ClusterMenu({ session, branch }: BranchProps) {
         Compare runs with and without PreVote
       </button>
       <button onClick={() => session.startOver()}>Start over</button>
-      <button onClick={saveAsPage}>Save page</button>
-      <button onClick={saveAsTrace}>Save trace</button>
-      <button popovertarget="help">Keys (?)</button>
-    </div>
+    </>
   );
 }
 

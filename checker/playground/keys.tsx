@@ -47,7 +47,10 @@ export interface KeyTarget {
 
 /** Binds the keys of the moves, and the digits that choose among the members with these names. */
 export function useMoveKeys(names: readonly string[], say: (text: string) => void): KeyTarget {
-  const [target, setTarget] = useState<KeyTarget>({ id: 1, isChosenByReader: false });
+  const [chosen, setChosen] = useState<number | null>(null);
+  // The reader may have chosen a member in a lesson with a larger cluster.
+  const isChosenByReader = chosen !== null && chosen <= names.length;
+  const target = { id: isChosenByReader ? chosen : 1, isChosenByReader };
 
   function press(key: string): void {
     const control = document.querySelector<HTMLElement>(`[aria-keyshortcuts="${key}"]`);
@@ -60,8 +63,7 @@ export function useMoveKeys(names: readonly string[], say: (text: string) => voi
 
   const handlers: Record<string, () => void> = {};
   for (const { key } of Object.values(shortcuts)) handlers[key] = () => press(key);
-  for (const i of names.keys())
-    handlers[i + 1] = () => setTarget({ id: i + 1, isChosenByReader: true });
+  for (const i of names.keys()) handlers[i + 1] = () => setChosen(i + 1);
   useKeyboardShortcuts(handlers);
   return target;
 }

@@ -11,7 +11,7 @@ import { cutBranch, openBranch } from "./branch.ts";
 import { runLesson, type Slide } from "./lesson.tsx";
 import { loadPageModule, type EmbeddedModule } from "./modules.ts";
 import { describeFailure, followLink, linkParameter, type Position } from "./moves.ts";
-import { readQuery } from "./save.ts";
+import { readQuery, writeQuery } from "./save.ts";
 
 /** What is embedded in a page. */
 export interface Page {
@@ -32,13 +32,23 @@ export type OpenedStart = {
     | { readonly root: null; readonly refusal: string }
   );
 
-/** Returns the start that the URL names, and the position after the URL's moves, if moves are possible. */
-export function openStart({ data, module }: Page): {
-  start: OpenedStart;
-  position: Position | null;
-} {
+interface Opening {
+  readonly start: OpenedStart;
+  /** The position after the URL's moves, or null if no move is possible. */
+  readonly position: Position | null;
+  /** Says what is wrong with the URL. It is empty otherwise. */
+  readonly notice: string;
+}
+
+/** Opens the start that the URL names. */
+export function openStart(page: Page): Opening {
+  const { data, module } = page;
   const index = Number(readQuery().get("start"));
   const start = data.options?.starts?.[index];
+  if (start === undefined && index !== 0) {
+    writeQuery({ start: null, [linkParameter]: null });
+    return { ...openStart(page), notice: "The link names a lesson that this page does not have." };
+  }
   const { trace } = start ?? data;
 
   const [error, branch] = attempt(() => {
@@ -49,23 +59,24 @@ export function openStart({ data, module }: Page): {
     return {
       start: { index, slides: [], root: null, refusal: describeFailure(error) },
       position: null,
+      notice: "",
     };
 
   const root = { branch, moves: [] };
-  const position = followUrl(root);
-  return { start: { index, root, slides: start ? runLesson(start, root) : [] }, position };
+  const slides = start ? runLesson(start, root) : [];
+  return { start: { index, root, slides }, ...followUrl(root) };
 }
 
-/** Time runs at once in free play, unless the page opens on earlier moves. */
-export function opensRunning({ slides, root }: OpenedStart, position: Position | null): boolean {
-  const isFreePlay = slides.length === 1;
-  return isFreePlay && position === root && !prefersReducedMotion();
+/** Time runs at once in free play, unless the page opens on earlier moves, or has something to say. */
+export function opensRunning({ start, position, notice }: Opening): boolean {
+  const isFreePlay = start.slides.length === 1;
+  return isFreePlay && position === start.root && notice === "" && !prefersReducedMotion();
 }
 
-function followUrl(root: Position): Position {
+function followUrl(root: Position): Omit<Opening, "start"> {
   const link = readQuery().get(linkParameter);
-  if (link === null) return root;
+  if (link === null) return { position: root, notice: "" };
   const [error, position] = attempt(() => followLink(root, link));
-  if (position !== null) return position;
-  return { ...root, outcome: `The link's branch is not shown. ${describeFailure(error)}` };
+  if (position !== null) return { position, notice: "" };
+  return { position: root, notice: `The link's branch is not shown. ${describeFailure(error)}` };
 }

@@ -25,9 +25,11 @@ export interface View {
 
 /** The page of a trace shows that trace until the first move. A playground always shows a branch. */
 export function presentPosition(embedded: TracePageData, position: Position | null): View {
-  // A saved copy is not beside the other pages of its report, so it has no links to them.
+  // A saved copy is not beside the other files of its report, so it names none of them.
   const isCopy = readSavedQuery() !== undefined;
-  const page = isCopy ? { ...embedded, options: { ...embedded.options, links: [] } } : embedded;
+  const page = isCopy
+    ? { ...embedded, options: { ...embedded.options, links: [], jsonPath: undefined } }
+    : embedded;
 
   if (position === null || (position.moves.length === 0 && !isPlayground(page))) {
     const [timeline, header] = [getTraceTimeline(page.trace), buildPageHeaderData(page)];

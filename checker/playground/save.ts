@@ -1,21 +1,30 @@
-/** Saves a branch as a file. Each function returns what to tell the reader. */
+/** Saves an execution as a file or a link. Each such function returns what to tell the reader. */
 
-import { hasUserModule } from "#checker/variants/mutants.ts";
-import type { Branch } from "./branch.ts";
-import { saveBranch } from "./record.ts";
+import type { Trace } from "#traces/format/documents.ts";
 import { withEvents } from "#traces/render/counterexample.ts";
+import { formatStepUrlHash } from "#traces/render/html/page-helpers.tsx";
+import { formatReplayCommand } from "#traces/render/replay-command.ts";
 
 function download(name: string, text: string): void {
   const href = URL.createObjectURL(new Blob([text]));
   Object.assign(document.createElement("a"), { href, download: name }).click();
 }
 
-export async function saveTrace(branch: Branch): Promise<string> {
-  const name = "what-if.trace.json";
-  const trace = await saveBranch(branch);
+export function saveTrace(trace: Trace, name: string): string {
   download(name, JSON.stringify(withEvents(trace)));
-  const option = hasUserModule(trace.rules) ? " --variant FILE" : "";
-  return `To verify it: npx quorate replay ${name}${option}`;
+  return `To verify it: ${formatReplayCommand(trace, name)}`;
+}
+
+export async function copyLink(step: number): Promise<string> {
+  writeQuery({}, step);
+  try {
+    await navigator.clipboard.writeText(location.href);
+  } catch {
+    return "The browser does not allow that. Copy the link from the address bar.";
+  }
+  return location.protocol === "file:"
+    ? "The link is copied. It needs this file, so to send the execution to someone, use “Save page”."
+    : "The link is copied.";
 }
 
 /** Returns the query that was saved in this page, if it is a copy that {@link savePage} made. */
@@ -28,19 +37,29 @@ export function readQuery(): URLSearchParams {
   return saved === undefined || query.has("copy") ? query : new URLSearchParams(`${saved}&copy`);
 }
 
-/** Sets parameters of the URL's query. Null removes one. */
-export function writeQuery(values: Readonly<Record<string, string | null>>): void {
+/** Sets parameters of the URL's query. Null removes one. With `step`, the URL selects that step. */
+export function writeQuery(values: Readonly<Record<string, string | null>>, step?: number): void {
   const query = readQuery();
   for (const [name, value] of Object.entries(values))
     if (value === null) query.delete(name);
     else query.set(name, value);
-  history.replaceState(null, "", Object.assign(new URL(location.href), { search: `${query}` }));
+  const hash = step === undefined ? location.hash : formatStepUrlHash(step);
+  const url = Object.assign(new URL(location.href), { search: `${query}`, hash });
+  if (url.href !== location.href) history.replaceState(null, "", url);
 }
 
-/** Saves a copy of this page, which makes the same moves when it is opened. */
-export function savePage(): string {
+/** Selects the step at which a copy was saved, unless its URL names another step or execution. */
+export function restoreSavedStep(): void {
+  const { step } = document.documentElement.dataset;
+  const isAsSaved = location.hash === "" && !new URLSearchParams(location.search).has("copy");
+  if (step !== undefined && isAsSaved) writeQuery({}, Number(step));
+}
+
+/** Saves a copy of this page, which makes the same moves when it is opened, and shows the same step. */
+export function savePage(step: number): string {
   const copy = document.documentElement.cloneNode(true) as HTMLElement;
   copy.dataset["query"] = readQuery().toString();
+  copy.dataset["step"] = String(step);
   delete copy.dataset["ready"];
   download("what-if.html", `<!doctype html>${copy.outerHTML}`);
   return "Saved as what-if.html, which needs no other file.";

@@ -13,6 +13,7 @@ import { attempt } from "es-toolkit";
 
 import type { PlaygroundStart } from "#traces/render/html/page-data.ts";
 import { prefersReducedMotion, type Playback } from "#traces/render/html/playback.ts";
+import type { Trace } from "#traces/format/documents.ts";
 import { cutBranch, type Branch } from "./branch.ts";
 import { locateInLesson, type LessonPlace } from "./lesson.tsx";
 import {
@@ -47,6 +48,16 @@ export interface SessionState {
   readonly comparison: Position | null;
   /** For each start that the reader has left, by its index, the link that restores the moves made there. */
   readonly linksByStart: Readonly<Record<number, string | null>>;
+  /** What "Start over" and "Next" have taken away, oldest first. */
+  readonly departures: readonly Departure[];
+}
+
+/** A place with the reader's own moves, from which a command has led to a position that lacks them. */
+interface Departure {
+  readonly start: OpenedStart;
+  readonly from: Destination;
+  /** At this position, Undo returns to `from`. */
+  readonly to: Position | null;
 }
 
 export type UpdateState = (changes: Partial<SessionState>) => void;
@@ -75,7 +86,14 @@ export class Session {
     this.#tryMove(() => makeMove(this.#requirePosition(), move));
   }
 
+  get canUndo(): boolean {
+    return this.state.position?.previous !== undefined || this.#findDeparture() !== undefined;
+  }
+
   undo(): void {
+    const departure = this.#findDeparture();
+    if (departure !== undefined) return this.#returnTo(departure);
+
     const destination = findUndoDestination(
       this.#requirePosition(),
       this.state.start.slides,
@@ -87,30 +105,37 @@ export class Session {
 
   startOver(): void {
     const { root } = this.state.start;
-    if (root !== null) this.#goTo({ position: root });
+    if (root === null) return;
+    if (this.#requirePosition().moves.length > 0) this.#noteDeparture(root);
+    this.#goTo({ position: root });
   }
 
   /** Plays the next slide, or opens the next lesson if this one is over. */
   showNextSlide(place: LessonPlace): void {
     const { slides, index } = this.state.start;
     const destination = findNextSlide(slides, place);
-    if (destination === null) this.chooseStart((index + 1) % this.starts.length);
-    else this.#goTo(destination);
+    if (destination !== null) this.#goTo(destination);
+    const arrival = destination?.position ?? this.chooseStart((index + 1) % this.starts.length);
+
+    const hasOwnMoves = this.#requirePosition().moves.length > place.slide.position.moves.length;
+    if (hasOwnMoves) this.#noteDeparture(arrival);
   }
 
-  /** Opens another of `starts`, with the moves that the reader has made there before. */
-  chooseStart(index: number): void {
+  /** Opens another of `starts`, with the moves that the reader has made there before, and returns its position. */
+  chooseStart(index: number): Position | null {
     const linksByStart = {
       ...this.state.linksByStart,
       [this.state.start.index]: this.#formatPlayedLink(),
     };
     // `openStart` reads the start and its moves from the URL, just as when the page is loaded.
     writeQuery({ start: String(index), [linkParameter]: linksByStart[index] ?? null });
-    const { start, position } = openStart(this.page);
+    const opening = openStart(this.page);
+    const { position } = opening;
 
-    this.update({ start, position, linksByStart });
-    if (position === null) return;
-    this.#goTo(opensRunning(start, position) ? { position, goal: "onward" } : { position });
+    if (position !== null)
+      this.#goTo(opensRunning(opening) ? { position, goal: "onward" } : { position });
+    this.update({ ...opening, linksByStart });
+    return position;
   }
 
   /** Pauses, and opens the chart of random runs from the step that is shown. */
@@ -142,7 +167,9 @@ export class Session {
 
   /** Puts the moves into the URL, so that reloading the page repeats them. */
   saveLink(): void {
-    writeQuery({ [linkParameter]: this.#formatPlayedLink() });
+    // Playback itself writes the step at which it pauses.
+    const { step, goal } = this.playback;
+    writeQuery({ [linkParameter]: this.#formatPlayedLink() }, goal === null ? undefined : step);
   }
 
   /** Shows a sentence in the status line. */
@@ -157,6 +184,12 @@ export class Session {
   countKeptSteps(): number {
     const position = this.#requirePosition();
     return Math.min(countStepsBeforeMove(position, this.playback), position.branch.steps.length);
+  }
+
+  /** Returns the page's own trace, with its claim, unless a move has led away from it. */
+  getUntouchedTrace(): Trace | null {
+    const hasMoves = (this.state.position?.moves.length ?? 0) > 0;
+    return hasMoves || this.starts.length > 0 ? null : this.page.data.trace;
   }
 
   /** Returns the branch without the steps that the Play button has computed ahead. */
@@ -201,6 +234,26 @@ export class Session {
     // If time was running, it runs on after the move. Otherwise playback pauses at the move's end.
     const goal = this.playback.goal === "onward" ? "onward" : "end";
     this.#goTo({ position, step: position.moves.at(-1)!.after, goal });
+  }
+
+  #noteDeparture(to: Position | null): void {
+    const { start, departures } = this.state;
+    const from = { position: this.#requirePosition(), step: this.playback.step };
+    this.update({ departures: [...departures, { start, from, to }] });
+  }
+
+  #findDeparture(): Departure | undefined {
+    return this.state.departures.findLast(({ to }) => to === this.state.position);
+  }
+
+  #returnTo(departure: Departure): void {
+    const { start, departures } = this.state;
+    if (departure.start !== start) writeQuery({ start: String(departure.start.index) });
+    this.update({
+      start: departure.start,
+      departures: departures.filter((other) => other !== departure),
+    });
+    this.#goTo(departure.from);
   }
 
   #goTo(destination: Destination): void {

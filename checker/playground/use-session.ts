@@ -4,11 +4,11 @@
  */
 
 import { attempt } from "es-toolkit";
-import { useLayoutEffect, useMemo, useState } from "preact/hooks";
+import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 
 import { findOpeningStep } from "#traces/render/html/execution-viewer.tsx";
 import { usePlayback } from "#traces/render/html/playback.ts";
-import { describeFailure, isTimePassing, moveAtEnd, type Position } from "./moves.ts";
+import { describeFailure, moveAtEnd, type Position } from "./moves.ts";
 import { openStart, opensRunning, type Page } from "./open-start.ts";
 import { presentPosition, type View } from "./present.ts";
 import { Session, type SessionState, type UpdateState } from "./session.ts";
@@ -16,12 +16,12 @@ import { Session, type SessionState, type UpdateState } from "./session.ts";
 export function useSession(page: Page): { session: Session; view: View } {
   const [state, setState] = useState<SessionState>(() => ({
     ...openStart(page),
-    notice: "",
     comparison: null,
     linksByStart: {},
+    departures: [],
   }));
   const update: UpdateState = (changes) => setState((current) => ({ ...current, ...changes }));
-  const { start, position } = state;
+  const { position } = state;
 
   const view = useMemo(() => presentPosition(page.data, position), [position]);
   const stepCount = view.timeline.steps.length;
@@ -34,15 +34,33 @@ export function useSession(page: Page): { session: Session; view: View } {
   });
 
   const session = new Session(page, state, update, playback, stepCount);
+  useCurrentUrl(session);
   useLayoutEffect(() => {
-    // If the reader has only let time pass, the URL waits for a pause.
-    const isOnlyWatching = playback.goal !== null && position?.moves.every(isTimePassing);
-    if (!isOnlyWatching) session.saveLink();
-  }, [position, playback.goal]);
-  useLayoutEffect(() => {
-    if (opensRunning(start, position)) playback.play("onward");
+    if (opensRunning(state)) playback.play("onward");
   }, []);
   return { session, view };
+}
+
+/** A browser refuses more than about ten changes of the URL in a second. At normal speed, a frame is longer. */
+const minUrlIntervalMs = 300;
+
+/** Keeps the URL at the execution on the screen, also while that plays. */
+function useCurrentUrl(session: Session): void {
+  const { position } = session.state;
+  const { step, goal } = session.playback;
+  const written = useRef({ position, timeMs: 0 });
+
+  useLayoutEffect(() => {
+    function write(): void {
+      written.current = { position, timeMs: Date.now() };
+      session.saveLink();
+    }
+    const isOnlyLater = goal !== null && position === written.current.position;
+    const waitMs = isOnlyLater ? written.current.timeMs + minUrlIntervalMs - Date.now() : 0;
+    if (waitMs <= 0) return write();
+    const timer = setTimeout(write, waitMs);
+    return () => clearTimeout(timer);
+  }, [position, step, goal]);
 }
 
 /** Appends further ticks to the branch, with random timeouts. Returns whether that was possible. */

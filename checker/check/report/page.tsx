@@ -94,6 +94,13 @@ const cellClasses: Partial<Record<Verdict, string>> = {
   unknown: "unknown",
 };
 
+/** Says how to read the figures of a column. */
+const legends: Readonly<Record<string, string>> = { RecoveryTime: "mean / 99%" };
+
+/** A phone has no room for the table's head, so there each cell shows this. */
+const labelCell = (title: string): string =>
+  title in legends ? `${title} (${legends[title]})` : title;
+
 function Table({ rows, pages }: { readonly rows: readonly Row[]; readonly pages: Pages }) {
   const { titles, rows: lines } = tabulate(rows);
   if (titles.length === 0) return null;
@@ -105,7 +112,7 @@ function Table({ rows, pages }: { readonly rows: readonly Row[]; readonly pages:
           {titles.map((title) => (
             <th scope="col">
               <Prose text={title.replaceAll(/(?<=[a-z])(?=[A-Z])/g, " ")} />
-              {title === "RecoveryTime" && <div class="bounds">mean / 99%</div>}
+              {title in legends && <div class="bounds">{legends[title]}</div>}
             </th>
           ))}
         </tr>
@@ -120,7 +127,10 @@ function Table({ rows, pages }: { readonly rows: readonly Row[]; readonly pages:
               const text = result ? describeCell(result) : "-";
               const page = result?.trace && pages.get(result.trace);
               return (
-                <td data-title={titles[i]} class={result && cellClasses[result.verdict]}>
+                <td
+                  data-title={labelCell(titles[i]!)}
+                  class={result && cellClasses[result.verdict]}
+                >
                   {page ? <a href={page}>{text}</a> : text}
                 </td>
               );

@@ -41,6 +41,7 @@ test("a bad link, and a trace without clocks, are refused with a reason", () => 
   ])
     expect(() => play(move)).toThrow(expect.objectContaining({ name: "UsageError" }));
   expect(() => followLink(start, "0123_1.deliver.")).toThrow(/another trace/);
+  expect(() => play("0.step")).toThrow(/malformed/);
   const network = { ...incidentTrace.network, timers: "free" } as const;
   expect(() => openBranch({ ...incidentTrace, network })).toThrow(/counted no ticks/);
 });

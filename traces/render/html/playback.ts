@@ -75,7 +75,9 @@ export function usePlayback(
     hasPressedPlay.current = true;
 
     const isAtEnd = head.step >= last;
-    if (startsOver || (isAtEnd && extend === undefined)) setHead(moveTo(-1, "end"));
+    // What follows the end of a livelock is its cycle, and not a random continuation.
+    const canGoOn = extend !== undefined && (isLive || typeof timeline.cycleStart !== "number");
+    if (startsOver || (isAtEnd && !canGoOn)) setHead(moveTo(-1, "end"));
     else setHead(moveTo(head.step, isAtEnd ? "onward" : goal));
   }
 
@@ -96,7 +98,7 @@ export function usePlayback(
 
   useStepFromUrl(select);
   useLayoutEffect(() => {
-    // Browsers limit how often a page may change its URL, so it waits for a pause.
+    // Browsers limit how often a page may change its URL, so this waits for a pause.
     const hasMoved = head !== opening;
     if (hasMoved && head.goal === null)
       history.replaceState(null, "", formatStepUrlHash(head.step));

@@ -1,0 +1,182 @@
+/** Tests that a page loses nothing of its reader's: by a reload, a link, a saved file, "Start over" or "Next". */
+
+import { readFileSync } from "node:fs";
+import { join } from "node:path";
+
+import { memoize } from "es-toolkit";
+import type { Page } from "playwright-core";
+import { afterAll, describe, expect, test } from "vitest";
+
+import { renderTracePage } from "#checker/playground/page.ts";
+import { listStarts } from "#checker/playground/starts.ts";
+import { resolveVariant } from "#checker/options/setup.ts";
+import { readExample } from "#test/checker/check/report/rows.ts";
+import { runQuorate } from "#test/checker/cli/in-process.ts";
+import { extendedTest } from "#test/support/suite.ts";
+import { createTempDirectory } from "#test/support/temp-directory.ts";
+import { saveAndReplay, saveFile, withPage } from "./assertions.ts";
+import {
+  branchAfter,
+  closeBrowser,
+  pressButton,
+  pressKeys,
+  readShownStep,
+  waitForText,
+} from "./browser.ts";
+
+const livelock = readExample("livelock");
+const renderLivelock = memoize(() => renderTracePage(livelock));
+const renderPlayground = memoize(() => {
+  const starts = listStarts(resolveVariant("raft-basic"), {});
+  return renderTracePage(starts[0]!.trace, { starts });
+});
+
+const readRows = (page: Page) => page.locator(".rows li").allTextContents();
+const readUrl = (page: Page) => page.evaluate(() => location.href);
+
+async function reload(page: Page): Promise<void> {
+  await page.reload();
+  await page.waitForSelector("html[data-ready]");
+}
+
+afterAll(closeBrowser);
+
+describe("an execution is kept", () => {
+  test("an untouched livelock saves as that counterexample", async () => {
+    await withPage(await renderLivelock(), {}, async ({ page }) => {
+      expect(await page.innerText(".command")).toBe("npx quorate replay saved.trace.json");
+      const downloading = page.waitForEvent("download");
+      expect(await saveAndReplay(page)).toMatch(/ending with the cycle[^]*EventuallyStableLeader/);
+      expect((await downloading).suggestedFilename()).toBe("saved.trace.json");
+    });
+  });
+
+  extendedTest("the address gives the execution on the screen while time runs", async () => {
+    await withPage(await renderPlayground(), {}, async ({ page }) => {
+      await pressKeys(page, "1x P");
+      await waitForText(page, ".row", /is elected/);
+      // The page plays on, so both are read at one moment.
+      const { url, rows, step } = await page.evaluate(() => ({
+        url: location.href,
+        rows: [...document.querySelectorAll(".rows li")].map((row) => row.textContent),
+        step: document.querySelector<HTMLInputElement>("[type=number]")!.valueAsNumber,
+      }));
+      await page.goto("about:blank");
+      await page.goto(url);
+      await page.waitForSelector("html[data-ready]");
+      expect([await readShownStep(page), await readRows(page)]).toStrictEqual([step, rows]);
+    });
+  });
+
+  test("Undo restores what Start over and Next took away", async () => {
+    await withPage(await renderPlayground(), {}, async ({ page }) => {
+      async function takeAwayAndRestore(button: string): Promise<void> {
+        const [rows, url] = [await readRows(page), await readUrl(page)];
+        await pressButton(page, button);
+        expect(await readRows(page)).not.toStrictEqual(rows);
+        await pressButton(page, "Undo");
+        expect([await readRows(page), await readUrl(page)]).toStrictEqual([rows, url]);
+      }
+      await page.getByLabel("Lesson").selectOption("0");
+      await pressKeys(page, "1c 2t d");
+      await takeAwayAndRestore("Start over");
+      await takeAwayAndRestore("Lesson 1");
+      await page.getByLabel("Lesson").selectOption("2");
+      await pressKeys(page, "n 3c");
+      await takeAwayAndRestore("Next");
+    });
+  });
+
+  extendedTest("a saved page opens at the step that was selected", async () => {
+    let html = "";
+    await withPage(await renderPlayground(), {}, async ({ page }) => {
+      await pressKeys(page, "1c 2t d");
+      await branchAfter(page, 3);
+      html = readFileSync(await saveFile(page, "Save page"), "utf8");
+    });
+    await withPage(html, {}, async ({ page }) => {
+      expect(await readShownStep(page)).toBe(3);
+      await pressKeys(page, "3c");
+      const step = await readShownStep(page);
+      await reload(page);
+      expect(await readShownStep(page)).toBe(step);
+    });
+  });
+
+  extendedTest("Copy link gives a link with its step, whose moves end in no dot", async () => {
+    await withPage(await renderPlayground(), {}, async ({ page }) => {
+      await page.evaluate(
+        `navigator.clipboard.writeText = async (text) => { window.copied = text }`,
+      );
+      await pressKeys(page, "1c 2t d");
+      await pressButton(page, "Copy link");
+      await waitForText(page, "[role=status]", /is copied/);
+      expect(await page.evaluate("window.copied")).toMatch(/\.deliver#step=\d+$/);
+    });
+  });
+});
+
+describe("smaller things", () => {
+  extendedTest.for([
+    ["?start=2&what-if=0123_1.deliver", /branch is not shown/, "2"],
+    ["?start=99", /a lesson that this page does not have/, "0"],
+  ] as const)("the link %s gets a message", async ([hash, message, lesson]) => {
+    await withPage(await renderPlayground(), { hash }, async ({ page }) => {
+      expect(await page.innerText("[role=status]")).toMatch(message);
+      expect(await page.getByLabel("Lesson").inputValue()).toBe(lesson);
+    });
+  });
+
+  extendedTest("the keys apply to the first member once the chosen one is gone", async () => {
+    await withPage(await renderPlayground(), { hash: "?start=4" }, async ({ page }) => {
+      await pressKeys(page, "5");
+      await page.getByLabel("Lesson").selectOption("2");
+      await pressKeys(page, "c");
+      await waitForText(page, ".row", /S1 crashes/);
+    });
+  });
+
+  extendedTest("Play at the end of a livelock always plays it again", async () => {
+    await withPage(await renderLivelock(), {}, async ({ page }) => {
+      await pressKeys(page, "PP");
+      await page.keyboard.press("End");
+      await pressKeys(page, "PP");
+      expect(await readShownStep(page)).toBeLessThan(livelock.steps.length);
+      expect(await readUrl(page)).not.toContain("what-if");
+    });
+  });
+
+  extendedTest("a log marks its hidden columns, and shows them once there is room", async () => {
+    const options = { hash: "?start=4", width: 320 };
+    await withPage(await renderPlayground(), options, async ({ page }) => {
+      await pressKeys(page, "1r d".repeat(2) + "1r 1r 1r 3t d 3r d 3r 3r 3r 4t d 4r 4r");
+      await page.waitForSelector("[data-more-left]");
+      await page.setViewportSize({ width: 840, height: 800 });
+      await page.waitForSelector("[data-more-left]", { state: "detached" });
+      expect(await page.locator(".logs [style*='opacity: 0']").count()).toBe(0);
+    });
+  });
+
+  extendedTest("on a phone, large arrows stay on the screen beside the state", async () => {
+    await withPage(await renderLivelock(), { width: 390, height: 844 }, async ({ page }) => {
+      await page
+        .locator(".state")
+        .first()
+        .evaluate((table) => table.scrollIntoView(false));
+      const arrow = (await page.getByLabel("Next row").boundingBox())!;
+      await page.mouse.click(arrow.x + 5, arrow.y + 5);
+      expect(await readUrl(page)).toContain("#step=");
+      const state = (await page.locator(".state").first().boundingBox())!;
+      expect([arrow.y >= 0, arrow.width >= 44, state.y < 844 - 100]).toEqual([true, true, true]);
+    });
+  });
+
+  extendedTest("a counterexample of a comparison links back to it", async (context) => {
+    const directory = createTempDirectory(context);
+    const check = "check etcd-3.1.4 etcd-3.4 --scenario rejoin --max-rounds 0 --quiet --out";
+    await runQuorate(...check.split(" "), directory);
+    await withPage(readFileSync(join(directory, "row-2.html"), "utf8"), {}, async ({ page }) => {
+      expect(await page.getByText("← Results").getAttribute("href")).toBe("index.html");
+    });
+  });
+});
