@@ -57,7 +57,7 @@ function listReadPaths(script: string, variable: string): Path[] {
   const paths: Path[] = [];
   ancestor(parse(script, { ecmaVersion: "latest" }), {
     Identifier({ name }, _, ancestors) {
-      if (name === variable) paths.push(...followReads(ancestors as AnyNode[]));
+      if (name === variable) paths.push(...followReads(ancestors));
     },
   });
   return paths;
