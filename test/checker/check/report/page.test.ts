@@ -73,9 +73,9 @@ test("a cell has its column's title and its verdict's color, and an estimate has
   ]);
   expect(html.match(/<td.*?<\/td>/g)).toEqual([
     '<td data-title="Safety" class="pass">holds</td>',
-    '<td data-title="RecoveryTime">1.0 s / 2.0 s</td>',
+    '<td data-title="RecoveryTime (mean / 99%)">1.0 s / 2.0 s</td>',
     '<td data-title="Safety" class="unknown">unknown</td>',
-    '<td data-title="RecoveryTime">-</td>',
+    '<td data-title="RecoveryTime (mean / 99%)">-</td>',
   ]);
   expect(html).toMatch(/<section class="recovery">.*etcd-3\.4.*A curve ends/s);
 });
