@@ -1,22 +1,25 @@
 /**
- * Keeps a check of one scenario from passing a rule that the user has given, and that had no effect there.
+ * Keeps a check from passing a rule that the user has given, and that has had no effect.
  *
  *     check etcd-3.6+no-fsync --scenario rejoin     UNKNOWN, because no member loses power in rejoin
- *
- * A suffix is a question by itself, so each must be tested. A JSON variant, a module and a scenario file describe
- * a whole library or release, of which no scenario tests every rule. They are UNKNOWN only if nothing else is left.
+ *     check my-port.mjs                             an error, if its own code bypasses a rule that it declares
  */
 
-import { uniq, without } from "es-toolkit";
+import { attempt, uniq, without } from "es-toolkit";
 
 import { listChangedRules } from "#checker/core/variant-steps/base-rules.ts";
+import { findBypassedRule, listRulesOfStep } from "#checker/methods/sampling/bypassed-rules.ts";
+import type { SampleScope } from "#checker/methods/scopes.ts";
 import { findMissingOccasion, type Occasion } from "#checker/options/idle-rules.ts";
 import { findRuleOfSuffix } from "#checker/options/suffixes.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { RaftVariant } from "#model/cluster/variants/variants.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
 import { isChangeInCode } from "./coverage.ts";
 import { codeCoverage, findCulprit, wholeCheck } from "./decide-answer.ts";
+import type { Question } from "./question.ts";
 import type { Result, Row } from "./result.ts";
+import { randomFaults, type Search } from "./searches.ts";
 import type { Task } from "./task.ts";
 
 /** A rule as the user has written it, such as "+no-fsync" or "the rule fsync". */
@@ -25,7 +28,32 @@ interface GivenRule {
   readonly rule: string;
 }
 
-/** Returns a result for the first such rule, if the tasks were all about single scenarios. */
+/** The steps that look for a bypassed rule. Only a rule that seldom matters needs them all. */
+const probeSample = randomFaults({ steps: 30_000, stream: 6 });
+
+/** @throws UsageError if a module declares a rule that its step never lets `base` apply. */
+export function rejectBypassedRules(question: Question): void {
+  const { rollout } = question.variant;
+  for (const variant of rollout ? [rollout.to, rollout.from] : [question.variant]) {
+    if (listRulesOfStep(variant).length === 0) continue;
+
+    // The answer is about the module alone, so no option of the check may change it.
+    const [{ setup, scope }] = probeSample({ ...question, variant, options: {} }) as [Search];
+    // If the module throws, the searches say so with the details.
+    const [, rule] = attempt(() => findBypassedRule(setup, scope as SampleScope));
+    if (rule)
+      throw new UsageError(
+        `${variant.name} declares the rule ${rule}, which has no effect: only base and the helpers obey a rule, and the step handles those inputs by itself. Write that behavior in the step, and remove the declaration.`,
+      );
+  }
+}
+
+/**
+ * Returns a result for a rule whose occasion was missing, if the tasks were all about single scenarios.
+ *
+ * A suffix is a question by itself, so each must be tested. A JSON variant, a module and a scenario file describe
+ * a whole library or release, of which no scenario tests every rule. They are UNKNOWN only if nothing else is left.
+ */
 export function assessGivenRules(row: Row, tasks: readonly Task[]): Result[] {
   const hasOnlyScenarios = tasks.every(({ scope }) => ["scenario", "latency"].includes(scope.kind));
   if (tasks.length === 0 || !hasOnlyScenarios || findCulprit(row) !== undefined) return [];

@@ -17,7 +17,10 @@ import { withStorage } from "#checker/variants/declarations/storage.ts";
 import { update } from "#checker/variants/helpers.ts";
 import { findMutantStep, mutantVariants } from "#checker/variants/mutants.ts";
 import { refuseCall, runningModule } from "#checker/variants/step/helper-calls.ts";
-import { assertChangeableRules } from "#checker/variants/step/known-rules.ts";
+import {
+  assertChangeableRules,
+  assertEffectiveElectionTick,
+} from "#checker/variants/step/known-rules.ts";
 import type {
   CompleteModule,
   ModuleDeclarations,
@@ -57,6 +60,7 @@ function adaptAuthorsStep(module: VariantModule<unknown>): ModuleStep {
     // The helpers that the step imports have no other way to learn its rules, and its types of message.
     runningModule.messages = messages;
     runningModule.rules = rules;
+    runningModule.draws = input.draws;
     try {
       const result = authorsStep(node, input, rules, guardBase(base, input, rules));
       // The step may have caught the error.
@@ -80,6 +84,8 @@ function guardBase(
     // This comes first, because it has the better errors for malformed arguments.
     const result = base(node, input, rules);
     assertChangeableRules(rules);
+    if (rules !== stepRules)
+      assertEffectiveElectionTick(rules, input.draws, findUseOfElectionTick(node, input));
     // No member tracks the membership then, so the change would have no effect.
     if (!supports(stepRules, "membership") && requestsChange(input) && !requestsChange(stepInput))
       refuseCall(
@@ -87,6 +93,11 @@ function guardBase(
       );
     return result;
   };
+}
+
+function findUseOfElectionTick({ role }: NodeState, { kind }: InputWithChosenTimeouts) {
+  if (kind === "tick") return role === "leader" ? "quorumCheck" : null;
+  return "lease";
 }
 
 const requestsChange = (input: InputWithChosenTimeouts): boolean =>

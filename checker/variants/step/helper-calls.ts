@@ -1,7 +1,7 @@
 /** Checks the calls of helpers, because nothing checks the types of a module. */
 
 import { isMessageType } from "#model/raft/message.ts";
-import type { VersionRules } from "#model/raft/rules.ts";
+import type { RaftRules } from "#model/raft/rules.ts";
 
 export const helperParameters = {
   andThen: ["result", "step"],
@@ -52,10 +52,12 @@ export const runningModule: {
   /** The messages that the module declares. */
   messages: object | null;
   /** The rules that the step was given. */
-  rules: VersionRules | null;
+  rules: RaftRules | null;
+  /** The `draws` of its input. */
+  draws: unknown;
   /** The first call of the step that was refused. */
   refusal: RefusedCallError | null;
-} = { messages: null, rules: null, refusal: null };
+} = { messages: null, rules: null, draws: null, refusal: null };
 
 /** Throws a `RefusedCallError`, and notes it so that complete-module.ts can throw it again after the step. */
 export function refuseCall(problem: string): never {

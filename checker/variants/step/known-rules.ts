@@ -5,10 +5,13 @@
  */
 
 import {
+  allowsJointChanges,
+  hasLease,
   optionalRuleDefinitions,
   requiredRuleDefinitions,
   type ClusterSettings,
   type RaftRuleDefinition,
+  type RaftRules,
   type VersionRules,
 } from "#model/raft/rules.ts";
 import { suggestSimilarNames } from "#traces/util/suggest.ts";
@@ -132,8 +135,33 @@ export function assertChangeableRules(passed: VersionRules): void {
         `a step cannot change the rule ${name}. Declare rules: { ${name}: ${JSON.stringify(value)} } in the module, and remove it from the call`,
       );
   }
+  // Only the declaration makes a search request a joint change.
+  if (allowsJointChanges(passed) && !allowsJointChanges(own))
+    refuseCall(
+      `a step cannot turn on joint changes. Declare rules: { jointChanges: "${passed.jointChanges}" } in the module, and remove it from the call`,
+    );
   if (passed.unsupported !== undefined && passed.unsupported !== own.unsupported)
     refuseCall(
       "a step cannot change what is unsupported. Declare unsupported: […] in the module, and remove it from the call",
     );
+}
+
+/**
+ * A passed `electionTick` sets the length of a lease and the period of CheckQuorum, and nothing else. With the step's
+ * own `draws`, any other call that passes one must be meant to change the election timeout, and would not.
+ *
+ * @param use - What the call would read `electionTick` for, if anything.
+ * @throws RefusedCallError
+ */
+export function assertEffectiveElectionTick(
+  passed: RaftRules,
+  draws: unknown,
+  use: "lease" | "quorumCheck" | null,
+): void {
+  const { rules: own, draws: ownDraws } = runningModule;
+  if (own === null || passed.electionTick === own.electionTick || draws !== ownDraws) return;
+  if (use === "quorumCheck" || (use === "lease" && hasLease(passed))) return;
+  refuseCall(
+    "a passed electionTick changes no election timeout. To change that, pass other input.draws, or use --election-tick. For a lease or CheckQuorum, pass it only with messages and with a leader's ticks",
+  );
 }

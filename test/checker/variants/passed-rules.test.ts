@@ -81,9 +81,32 @@ test("a step may repeat a declared rule, or the default", () => {
     expect(tick).not.toThrow();
 });
 
-test("a step may pass a longer electionTick with every input, for its lease", () => {
-  const body = "return base(node, input, { ...rules, electionTick: 2 * rules.electionTick });";
-  for (const tick of listTicks(body)) expect(tick).not.toThrow();
+const longer = "{ ...rules, electionTick: 2 * rules.electionTick }";
+
+test("a step cannot pass an electionTick in place of a timeout", () => {
+  for (const tick of listTicks(`return base(node, input, ${longer});`))
+    expect(tick).toThrow(/changes no election timeout/);
+});
+
+test.for([
+  [
+    "with messages, for its lease",
+    `return base(node, input, input.kind === "deliver" ? ${longer} : rules);`,
+  ],
+  [
+    "together with other timeouts",
+    `return base(node, { ...input, draws: input.draws.map((draw) => 2 * draw) }, ${longer});`,
+  ],
+])("a step may pass a longer electionTick %s", ([, body]) => {
+  const init = "init: ({ timeout }) => ({ timeout }),";
+  for (const tick of listTicks(body!, init)) expect(tick).not.toThrow();
+});
+
+test("a step cannot turn on joint changes, which no search would request", () => {
+  const body = 'return base(node, input, { ...rules, jointChanges: "proposesLeave" });';
+  for (const tick of listTicks(body)) expect(tick).toThrow(/Declare rules: { jointChanges/);
+  for (const tick of listTicks(body, 'rules: { jointChanges: "appendsLeave" },'))
+    expect(tick).not.toThrow();
 });
 
 test("a step cannot propose a membership change that its module lacks", () => {
@@ -108,8 +131,8 @@ const models: readonly ModelOptions[] = [
 ];
 
 /**
- * Passing these changes every step as declaring them does, but not what surrounds the steps (see limits.md). Nobody
- * requests a joint change, and a scenario's first leader, which no step has elected, begins as that of `extends`.
+ * Joint changes must be turned on by a declaration. And a scenario's first leader, which no step has elected, begins
+ * as that of `extends` (see limits.md).
  */
 const alsoReadOutside = ["jointChanges", "newLeader"];
 
