@@ -6,14 +6,20 @@
  * peers never runs there, so its coverage is that of both parts together.
  */
 
-import { difference, omit } from "es-toolkit";
+import { attempt, difference, omit } from "es-toolkit";
 
 import { listModuleInvariants } from "#checker/core/variant-steps/loaded-module.ts";
+import { findLeftovers } from "#checker/methods/recovery/finished-rollout.ts";
 import { findProperties } from "#checker/options/property-files.ts";
 import { formatOptionName, scenarioOptionNames } from "#checker/options/schema.ts";
+import { findModule } from "#model/cluster/variants/variant-modules.ts";
+import { formatList } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
+import { listMemberStates } from "./allowed-clusters.ts";
+import { leaderLast } from "./everyday-faults.ts";
 import type { Question } from "./question.ts";
 import type { Row, SearchName } from "./result.ts";
+import { shortRejoin, type SearchLister } from "./searches.ts";
 import type { Task } from "./task.ts";
 
 /** Returns the question about the new variant alone. */
@@ -37,6 +43,35 @@ export const adoptSearch = (search: SearchName): SearchName => ({
   kind: "alone",
   id: newPrefix + search.id,
 });
+
+export const leftBehindId = "left-behind";
+
+/**
+ * The rejoin of a member in the cluster that the rollout leaves behind. There is no search if that cluster is the
+ * one that `init` describes, which the plain check of the new variant covers.
+ */
+export const rejoinAfterRollout: SearchLister = (question) => {
+  const { to } = question.variant.rollout!;
+  if (!findModule(to.rules)?.durable?.length) return [];
+  const [chain] = leaderLast(question);
+  // If the module throws, the other searches say so with the details.
+  const [, own] = attempt(() => findLeftovers(chain!.setup, to));
+  if (!own) return [];
+
+  const fields = formatList(
+    Object.entries(own).map(([name, value]) => `own.${name} = ${JSON.stringify(value)}`),
+  );
+  return shortRejoin(askAboutNew(question)).map(({ setup, ...search }) => {
+    const cluster = listMemberStates(setup).map((member) => ({ ...member, own }));
+    const description = "A follower rejoins in the cluster that the rollout leaves behind.";
+    const where = `in a rejoin with ${fields}, which no upgrade changes`;
+    return {
+      ...search,
+      name: { kind: "alone", id: leftBehindId, where },
+      setup: { ...setup, scenario: { ...setup.scenario, description, cluster } },
+    };
+  });
+};
 
 /** Returns all results in which the new variant ran, for the assessment of its coverage and its known bugs. */
 export function toRowOfNew({ question, results, besideBase }: Row): Row {

@@ -12,6 +12,7 @@ import { compact, difference, partition, sumBy, union, uniq, uniqBy } from "es-t
 
 import { formatBounds } from "#checker/check/bounds.ts";
 import { rolloutIds } from "#checker/check/everyday-faults.ts";
+import { leftBehindId } from "#checker/check/plan-rollout.ts";
 import { isAboutSafety, type Result, type Row } from "#checker/check/result.ts";
 import { findPremise } from "#checker/core/properties/implications.ts";
 import { eventuallyCommitted } from "#checker/core/properties/progress-properties.ts";
@@ -29,6 +30,7 @@ import { selectWeakest } from "./table.ts";
 
 /** Returns the subject of the first line, if a result prevents a PASS. */
 export function nameBlamed({ from, to }: Rollout, culprit: Result): string {
+  if (culprit.search.id === leftBehindId) return `After the rollout from ${from.name}, ${to.name}`;
   if (culprit.search.kind === "alone") return `By itself, ${to.name}`;
   if (culprit.needsNoUpgrade) return `Before any upgrade, ${from.name} alone`;
   return `The rollout from ${from.name} to ${to.name}`;
@@ -257,13 +259,18 @@ function describeWrites(searched: Results): string {
 
 function describeAfterwards(results: Results, { question }: Row): Paragraph[] {
   const { variant, options, named } = question;
-  const { name, base, rules } = variant.rollout!.to;
+  const { name, base } = variant.rollout!.to;
+  const [leftBehind, plain] = partition(results, ({ search }) => search.id === leftBehindId);
   const isPartial = named.length > 0 || (options.quick && base !== undefined);
   const check = `${isPartial ? "A part of the" : "The"} plain check of ${name}`;
   return [
     [
-      report(`${check} is`, results, () => `${check} finds no violation.`),
-      rules.module !== undefined && "It begins from init, and not from what an upgrade leaves.",
+      report(`${check} is`, plain, () => `${check} finds no violation.`),
+      report(
+        "A rejoin after the rollout is",
+        leftBehind,
+        ([first]) => `No violation was found ${first!.search.where}.`,
+      ),
     ],
   ];
 }

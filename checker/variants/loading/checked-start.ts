@@ -33,12 +33,12 @@ export function createCheckedStart(
 ): ModuleStart {
   const start = createModuleStart(withCheckedInit(code, timeoutGuard), branches);
 
-  function prepare(described: NodeState, rules: RaftRules): NodeState {
+  function prepare(described: NodeState, rules: RaftRules, given?: NodeState["own"]): NodeState {
     if (code.module.init === undefined) {
       timeoutGuard.acceptEtcdTimeout(described.id);
       return start.prepare(described, rules);
     }
-    const prepared = runWithoutCoverage(() => start.prepare(described, rules));
+    const prepared = runWithoutCoverage(() => start.prepare(described, rules, given));
     // Other first timeouts are a change, even if no later step draws one.
     if (!isEqual(listTimeouts(prepared, rules), listTimeouts(described, rules))) recordDifference();
     return prepared;

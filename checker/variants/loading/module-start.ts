@@ -12,7 +12,7 @@
  * the validation of `init`.
  */
 
-import { isEqual, omit } from "es-toolkit";
+import { isEqual, omit, pick } from "es-toolkit";
 
 import { UnsupportedModuleError } from "#checker/core/variant-steps/step-call.ts";
 import { OwnStateCodec } from "#checker/variants/step/own-state.ts";
@@ -36,13 +36,15 @@ export function createModuleStart(module: ModuleDeclarations, branches: Branches
   const codec = new OwnStateCodec(module);
   const { initialOwn } = codec;
 
-  function prepare(node: NodeState, rules: RaftRules): NodeState {
+  function prepare(node: NodeState, rules: RaftRules, given: NodeState["own"] = {}): NodeState {
     if (module.init === undefined) return node;
+    // A trace may be replayed on a module that lacks these fields.
+    const known = pick(given, Object.keys(initialOwn));
     const possibleNodes = listDrawnNodes(node, rules.electionTick).flatMap((drawn) => {
       const returned = module.init!({ ...drawn, own: initialOwn }, rules);
       return ([returned].flat() as VariantStart[]).map(
         ({ own = initialOwn, timeout = drawn.timeout }) =>
-          codec.canonicalize(copyNode(drawn, { own, timeout })),
+          codec.canonicalize(copyNode(drawn, { own: { ...own, ...known }, timeout })),
       );
     });
     return mergeDrawnNodes(possibleNodes, rules.electionTick, initialOwn);

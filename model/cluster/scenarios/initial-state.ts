@@ -132,9 +132,10 @@ function createInitialMember(id: NodeId, cluster: ClusterSpec, rules: RaftRules)
   const log = buildLog(spec, cluster.membership);
   const follower = createNode(id, loadDisk(spec, log, rules), rules, "open");
   // A restart has ended any role that the member had.
-  if (spec.condition === "restarted") return restartMember(addModuleState(follower, rules), rules);
+  if (spec.condition === "restarted")
+    return restartMember(addModuleState(follower, spec, rules), rules);
 
-  const node = addModuleState(takeRole(follower, spec, cluster.specs, rules), rules);
+  const node = addModuleState(takeRole(follower, spec, cluster.specs, rules), spec, rules);
   const member = { ...createMember(node), isolated: spec.condition === "isolated" };
 
   const stopsOnceRemoved = cluster.scenario.removedMembers !== "keep-running";
@@ -199,8 +200,8 @@ function isRemoved(node: NodeState, wholeLog: RaftLog, rules: RaftRules): boolea
 }
 
 /** Gives a node the election timeout and the `own` with which its module begins, if it has one. */
-const addModuleState = (node: NodeState, rules: RaftRules): NodeState =>
-  getVariantModuleTransitions(rules)?.start?.prepare(node, rules) ?? node;
+const addModuleState = (node: NodeState, { own }: MemberSpec, rules: RaftRules): NodeState =>
+  getVariantModuleTransitions(rules)?.start?.prepare(node, rules, own) ?? node;
 
 /**
  * Creates a member that has just restarted. Depending on `rules.restartTicks`, its election timer

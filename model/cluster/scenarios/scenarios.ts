@@ -10,7 +10,7 @@ import type { MemberReplacementStep } from "#model/cluster/config.ts";
 import type { BrokenLink } from "#model/cluster/member.ts";
 import type { UpgradeRule } from "#model/cluster/variants/upgrades.ts";
 import { noNode, asNodeId, type NodeId } from "#model/raft/ids.ts";
-import type { ConfChange } from "#model/raft/node.ts";
+import type { ConfChange, VariantModuleState } from "#model/raft/node.ts";
 import type { MemberRuleOverrides, RaftRules, ClusterSettings } from "#model/raft/rules.ts";
 import { zeroFaultBudgets, type FaultBudgets } from "./budgets.ts";
 
@@ -607,6 +607,8 @@ export interface InitialMemberSpec {
    * from server logs.
    */
   readonly electionElapsed?: number;
+  /** Fields of a module's `own` that replace those from its `init`. Only the rejoin after a rollout has them. */
+  readonly own?: VariantModuleState;
 }
 
 /** A leader's record of one peer, which may be out of date, as after the loss of a disk. */

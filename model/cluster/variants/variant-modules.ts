@@ -65,8 +65,8 @@ export interface OwnDeclarations<Input extends string = string> {
  * they cannot build a state that the module would have.
  */
 export interface ModuleStart {
-  /** Gives a node its election timeout and its `own`. */
-  readonly prepare: (node: NodeState, rules: RaftRules) => NodeState;
+  /** Gives a node its election timeout and its `own`. The `given` fields replace those that the module chooses. */
+  readonly prepare: (node: NodeState, rules: RaftRules, given?: NodeState["own"]) => NodeState;
   /** Returns the state of a member that has just restarted, with its timer advanced by `advance` ticks. */
   readonly restart: (node: NodeState, advance: number, rules: RaftRules) => NodeState;
 }

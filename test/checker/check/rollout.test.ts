@@ -72,7 +72,12 @@ test.for<[string, string, CheckOptions, RegExp]>([
   expect(() => plan(to, from, options)).toThrow(error);
 });
 
-const quickSearches = { "pair-write": 1, "any-mixture": 1, "leader-last": 1, "first-write": 1 };
+const quickSearches = {
+  "pair-write": 1,
+  "any-mixture": 1,
+  "leader-last": 1,
+  "first-write": 1,
+};
 const furtherSearches = { "any-write": 1, "default-timeout": 1, "any-order": 1 };
 
 test.for<[string, CheckOptions, Record<string, number>]>([
@@ -161,13 +166,13 @@ test("the screen of a PASS answers the operator's questions", async () => {
   `);
 });
 
-test("a quick check claims nothing about other orders, and says where a module's plain check begins", async () => {
+test("a quick check claims nothing about other orders, and says what the rollout leaves behind", async () => {
   const screen = await showScreen({ quick: true }, undefined, "gated-prevote");
   expect(screen).toMatch(/Restarts .* Only one initial leader was tried\. Other orders are not/);
   expect(screen).toMatch(/Halfway .* Only one initial leader .* with one new member fails to/);
   expect(screen).toContain("keeps its leader, apart from handovers, unless something fails");
   expect(screen).not.toContain("10 ticks");
-  expect(screen).toMatch(/Afterwards .* It begins from init/);
+  expect(screen).toMatch(/Afterwards .* in a rejoin with own.hasPreVote = false/);
 });
 
 test("the searches of a rolling restart admit the write of a named EventuallyCommitted", async () => {

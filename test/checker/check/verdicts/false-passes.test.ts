@@ -178,3 +178,48 @@ slowTest.for([
   const { culprit } = await runSearch(loadRollout(name, "etcd-3.4"), "pair-write");
   expect(culprit!.reason).toContain("a forwarded write is never appended");
 });
+
+// The cluster that a rollout leaves behind
+
+slowTest("a flag that only init sets is missing after a rollout", async () => {
+  const row = await runSearch(loadRollout("gated-prevote", "etcd-3.4"), "left-behind");
+  expect(stateAnswer(row)).toBe(
+    "After the rollout from etcd-3.4, gated-prevote can livelock in a rejoin with own.hasPreVote = false, which no upgrade changes: no leader becomes stable.",
+  );
+  expect(replay(parseTrace(JSON.stringify(row.culprit!.trace))).ok).toBe(true);
+});
+
+test.for(["flag-at-upgrade", "cluster-version", "migrated-vote"])(
+  "%s leaves the cluster that init describes",
+  (name) => {
+    const { tasks } = planFor(loadRollout(name, "etcd-3.4"), { quick: true });
+    expect(listIds(tasks)).not.toContain("left-behind");
+  },
+);
+
+// Declared rules
+
+const declare = (rules: string, source = paperRaft) =>
+  edit(
+    "  step(node, input, rules, base) {",
+    `  rules: ${rules},\n  step(node, input, rules, base) {`,
+    source,
+  );
+
+slowTest.for<CheckOptions>([{ quick: true }, { scenario: "rejoin" }])(
+  "with %j, a rule that a port's own code bypasses is refused",
+  (options) => {
+    const port = declare('{ timerReset: "etcd" }');
+    expect(() => planFor(port, options)).toThrow(
+      "declares the rule timerReset, which has no effect",
+    );
+  },
+);
+
+test.for([
+  ["that base applies", '{ timerReset: "paper" }'],
+  ["that chooses searches", '{ lease: "none" }'],
+  ["of the server", '{ restartTicks: "none" }'],
+])("a declared rule %s is accepted", ([, rules]) => {
+  expect(planFor(declare(rules!, findCase("far-behind"))).tasks).not.toEqual([]);
+});
