@@ -12,10 +12,10 @@
 import { maxDraws } from "#model/cluster/keys/step-cache.ts";
 import { listDrawnNodes, mergeDrawnNodes } from "#model/cluster/timers/open-timeouts.ts";
 import type { TimeoutDrawOutcome } from "#model/cluster/variants/variant-modules.ts";
-import { withTimeoutDraws, type InputWithoutTimeoutDraws } from "#model/raft/inputs.ts";
+import { withTimeoutDraws, withNode, type InputWithoutTimeoutDraws } from "#model/raft/inputs.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
-import { copyNode, copyWith, withNode, withTimeout } from "#model/raft/update.ts";
+import { copyNode, copyWith, withTimeout } from "#model/raft/update.ts";
 import { groupToMap } from "#traces/util/group.ts";
 import {
   stepResultKey,

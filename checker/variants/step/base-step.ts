@@ -8,11 +8,11 @@ import type {
   InputWithChosenTimeouts,
   StepFunctionCall,
 } from "#checker/core/variant-steps/step-call.ts";
-import type { RaftStepResult } from "#model/raft/inputs.ts";
+import { withNode, type RaftStepResult } from "#model/raft/inputs.ts";
 import type { NodeState, VariantModuleState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import { stepNodeUnfrozen } from "#model/raft/step.ts";
-import { copyNode, withNode, withOwn } from "#model/raft/update.ts";
+import { copyNode, withOwn } from "#model/raft/update.ts";
 import { freeze } from "#traces/util/freeze.ts";
 
 /** Takes one step of `base`. The result is not frozen. */

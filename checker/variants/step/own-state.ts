@@ -7,10 +7,10 @@
  */
 
 import type { ModuleDeclarations } from "#checker/variants/types.ts";
-import type { RaftStepResult } from "#model/raft/inputs.ts";
+import { withNode, type RaftStepResult } from "#model/raft/inputs.ts";
 import { mergeEntryRuns } from "#model/raft/log.ts";
 import type { NodeState, VariantModuleState } from "#model/raft/node.ts";
-import { copyNode, withNode } from "#model/raft/update.ts";
+import { copyNode } from "#model/raft/update.ts";
 import { toPlainLine } from "#traces/util/format.ts";
 
 export class OwnStateCodec {

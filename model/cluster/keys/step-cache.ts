@@ -12,6 +12,7 @@ import {
 } from "#model/cluster/variants/variant-modules.ts";
 import {
   withTimeoutDraws,
+  withNode,
   type TimeoutDraws,
   type InputWithoutTimeoutDraws,
   type RaftStepResult,
@@ -19,7 +20,6 @@ import {
 import type { NodeState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import { stepNodeUnfrozen } from "#model/raft/step.ts";
-import { withNode } from "#model/raft/update.ts";
 import type { StateInterners } from "./interning.ts";
 
 /** The result of a step for one choice of random election timeouts. */
