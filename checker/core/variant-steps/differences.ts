@@ -41,9 +41,12 @@ export function markDifferencesOnPath(
 export function markDifferences(
   trace: Trace,
   calls: readonly StepWithCall[],
-  { base, assertPure }: Pick<VariantSteps, "base" | "assertPure">,
+  { base, assertCredible }: Pick<VariantSteps, "base" | "assertCredible">,
 ): Trace {
-  assertPure?.(calls.flatMap(({ call }) => call ?? []));
+  assertCredible?.(
+    calls.flatMap(({ call }) => call ?? []),
+    trace.claim.property,
+  );
   if (base === null) return trace;
 
   const steps = trace.steps.map((step, i) => {

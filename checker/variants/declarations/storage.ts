@@ -9,11 +9,14 @@
 
 import { isPlainObject } from "es-toolkit";
 
+import type { StepFunctionCall } from "#checker/core/variant-steps/step-call.ts";
 import { HelperCallError } from "#checker/variants/step/helper-calls.ts";
 import type { ModuleDeclarations, ModuleStep } from "#checker/variants/types.ts";
 import { applyStall, syncPoints, withoutDisk, type Storage } from "#model/raft/disk.ts";
+import { lastIndex } from "#model/raft/log.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import { copyNode, copyWith } from "#model/raft/update.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
 
 /** Lets a stalled disk act on a module's step as a whole, and not on each of its calls of `base`. */
 export function withStorage(
@@ -37,6 +40,37 @@ export function withStorage(
     return isResult ? applyStall(node, result, rules, storage) : result;
   };
 }
+
+/**
+ * Refuses a counterexample in which `sync` lets a leader commit an entry in the step that appends it, as a sole
+ * voter does. A power loss then undoes that commit. Whether that harms anyone depends on when the library
+ * answers its client, which "afterSend" does not say.
+ */
+export function rejectCommitBeforeSync(
+  { file, module }: { readonly file: string; readonly module: ModuleDeclarations },
+  calls: readonly StepFunctionCall[],
+  property: string,
+): void {
+  if (module.storage?.sync === undefined || !propertiesOfCommits.includes(property)) return;
+  if (!calls.some(commitsBeforeSync)) return;
+  throw new UsageError(
+    `${file}: storage.sync() returns "afterSend" for a step in which a leader appends an entry and commits it, so it is open whether a client learns of the commit before the sync. ` +
+      'If the library answers only after the sync, declare rules: { fsync: "parallel" } instead of sync(), or return "beforeSend" for such a step. ' +
+      'If it answers at once, declare rules: { fsync: "parallelWithCommit" }.',
+  );
+}
+
+/** A violation of any other, such as a panic after a torn write, is one whatever a client has seen. */
+const propertiesOfCommits = [
+  "StateMachineSafety",
+  "LeaderCompleteness",
+  "CommitMonotonic",
+  "CommittedEntriesSurvive",
+  "LinearizableReads",
+];
+
+const commitsBeforeSync = ({ node: before, result: { node } }: StepFunctionCall): boolean =>
+  node.role === "leader" && node.disk?.status === "awaited" && node.commit > lastIndex(before.log);
 
 /** Says why a value is not a valid `storage` field, or returns null. */
 export function findStorageProblem(storage: unknown): string | null {

@@ -41,6 +41,7 @@ import { applyDeclarations } from "#checker/variants/declarations/declared-rules
 import { createDesign } from "#checker/variants/declarations/design.ts";
 import { findModuleProblem, moduleFields } from "#checker/variants/declarations/module-fields.ts";
 import { listUnusedProperties } from "#checker/variants/declarations/property-fields.ts";
+import { rejectCommitBeforeSync } from "#checker/variants/declarations/storage.ts";
 import { findMistakeInFunctions, listDeclaredNames } from "#checker/variants/lint/lint.ts";
 import { FirstTimeoutGuard } from "#checker/variants/lint/own-timeouts.ts";
 import { findMutantModule, hasUserModule } from "#checker/variants/mutants.ts";
@@ -282,7 +283,13 @@ function registerModule(parsed: ParsedModule, hash: string): CompiledModule {
     ...pickDefined(module, ["durable", "quorum", "messages", "inputs"]),
     own: module.own as VariantModuleState | undefined,
     timing: describeTiming(module),
-    steps: { ...steps, assertPure: (calls) => repeatOnNewCopy(parsed, calls) },
+    steps: {
+      ...steps,
+      assertCredible(calls, property) {
+        repeatOnNewCopy(parsed, calls);
+        rejectCommitBeforeSync(parsed, calls, property);
+      },
+    },
     branches,
     start: findMutantModule(hash) ? undefined : createCheckedStart(parsed, branches, timeoutGuard),
     // Tasks compare properties by identity, so a module that is loaded again keeps its invariants.
@@ -352,7 +359,7 @@ function describeVariant(
 
 /** Returns the name of a variant whose file does not give one. */
 export function toVariantName(path: string): string {
-  const stem = basename(path).replace(/(\.variant)?\.([cm]?[jt]s|json)$/, "");
+  const stem = basename(path).replace(/(\.variant)?\.([cm]?[jt]s|json)$/i, "");
   return (
     stem
       .replaceAll(/[^\w.+-]/g, "-")

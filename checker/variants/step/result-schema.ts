@@ -7,6 +7,7 @@ import { memoize, once, pick } from "es-toolkit";
 import Type from "typebox";
 
 import type { RaftEvent } from "#model/raft/events.ts";
+import { noTerm } from "#model/raft/ids.ts";
 import type { NodeInput, ReadIndexResult, RaftStepResult } from "#model/raft/inputs.ts";
 import { hasAscendingIndexes } from "#model/raft/log.ts";
 import { traitsOf, type Message } from "#model/raft/message.ts";
@@ -258,6 +259,8 @@ export function findStepResultProblem(
   if (node.id !== before.id) return `node.id: expected ${before.id}, got ${node.id}`;
   if (!hasAscendingIndexes(node.log.base.last, node.log.runs))
     return "node.log.runs: expected ascending indexes";
+  if (hasEntryWithoutTerm(node) && !hasEntryWithoutTerm(before))
+    return "node.log.runs: an entry has the term 0; expected the term of the leader that has appended it";
   for (const field of ["applied", "membership"] as const) {
     if ((node[field] === undefined) !== (before[field] === undefined))
       return `node.${field}: must be present if and only if the input node has it`;
@@ -276,6 +279,9 @@ export function findStepResultProblem(
   const ownProblem = findModuleCustomStateProblem(node.own);
   return ownProblem === null ? null : `node.${ownProblem}`;
 }
+
+const hasEntryWithoutTerm = ({ log }: NodeState): boolean =>
+  log.runs.some(({ term }) => term === noTerm);
 
 function describeInvalidResult(error: ErrorObject, result: object): string {
   const isUnknownField = error.keyword === "additionalProperties" && error.instancePath === "";
