@@ -1,7 +1,7 @@
 /** Reads from a counterexample how a module treats a feature, so that a hint is given only where it fits. */
 
 import { comparedNodeFields } from "#checker/core/variant-steps/compare-steps.ts";
-import { optionalFeatures, type OptionalFeature } from "#model/cluster/variants/unsupported.ts";
+import type { OptionalFeature } from "#model/cluster/variants/unsupported.ts";
 import type { Trace, TraceStep } from "#traces/format/documents.ts";
 
 /**
@@ -9,13 +9,16 @@ import type { Trace, TraceStep } from "#traces/format/documents.ts";
  * such an input, although its base would have acted.
  */
 export function findRefusedFeature({ steps }: Trace): OptionalFeature | undefined {
-  return optionalFeatures.find((feature) => {
+  return refusableFeatures.find((feature) => {
     const uses = steps.filter(usesFeature[feature]);
     return uses.every(hasNoEffect) && uses.some(({ differs }) => differs !== undefined);
   });
 }
 
-const usesFeature: Record<OptionalFeature, (step: TraceStep) => boolean> = {
+/** A transport's duplicates are no request that a module could refuse. */
+const refusableFeatures = ["reads", "snapshots", "membership"] as const;
+
+const usesFeature: Record<(typeof refusableFeatures)[number], (step: TraceStep) => boolean> = {
   reads: (step) => asksForRead(step),
   snapshots: (step) => findDelivered(step)?.type === "MsgSnap",
   membership: ({ action }) => action.kind === "change",

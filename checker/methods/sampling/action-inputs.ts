@@ -15,7 +15,6 @@ import { countImmediateRestartTicks } from "#model/raft/restart.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import { createSnapshotStatusMessage } from "#model/raft/step.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
-import { forwardsRead } from "./known-bugs.ts";
 import { createReadRequest } from "./reads.ts";
 import type { ActionWithStep, ScheduleState, TakenAction } from "./schedule.ts";
 
@@ -71,14 +70,13 @@ export function createInput(
  * Finds the message that a delivery takes: `wanted` itself if it was sent, or else the earliest equal one,
  * or else the latest one of the same kind on the same link. A message that is overdue does not count.
  *
- * @param duplicatesReads - Whether a forwarded read may arrive twice, which runs into a known bug.
+ * @param arrivesOnce - Whether a message that has been delivered does not count either.
  */
 export function findDeliverable(
   wanted: Message,
   lastTaken: TakenAction | null,
-  duplicatesReads = false,
+  arrivesOnce: boolean,
 ): Message | undefined {
-  const arrivesOnce = forwardsRead(wanted) && !duplicatesReads;
   const clocks = lastTaken?.clocks;
   const consumed: Message[] = [];
   /** The latest comes first. */

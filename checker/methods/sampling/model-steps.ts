@@ -15,6 +15,7 @@ import type {
   StepFunctionCall,
 } from "#checker/core/variant-steps/step-call.ts";
 import type { ClusterActionKind } from "#model/cluster/actions.ts";
+import { supports } from "#model/cluster/variants/unsupported.ts";
 import type { NodeId } from "#model/raft/ids.ts";
 import type { Message } from "#model/raft/message.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
@@ -46,6 +47,8 @@ export function listModelSteps(
   step: ConcreteTimeoutStepFunction,
 ): StepToFollow[] {
   const steps = recordActions(failure, step).flatMap(translateAction);
+  // Equal messages that arrive one after the other were then each sent on their own.
+  if (!supports(failure.runner.rules, "duplicates")) return steps;
   return steps.map((each, i) =>
     isDeliveredAgain(steps, i) ? { ...each, kind: "duplicate" } : each,
   );

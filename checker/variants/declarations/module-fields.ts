@@ -98,7 +98,7 @@ function adviseOnSetting(name: string): string {
 function findUnsupportedProblem({ unsupported = [] }: UncheckedModule): string | null {
   const known: readonly unknown[] = optionalFeatures;
   if (Array.isArray(unsupported) && unsupported.every((each) => known.includes(each))) return null;
-  return 'unsupported: expected an array with some of "reads", "snapshots" and "membership"';
+  return 'unsupported: expected an array with some of "reads", "snapshots", "membership" and "duplicates"';
 }
 
 function findFunctionProblem(module: UncheckedModule): string | null {

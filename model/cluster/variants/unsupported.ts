@@ -17,7 +17,7 @@ import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { VersionRules } from "#model/raft/rules.ts";
 import type { RaftVariant } from "./variants.ts";
 
-export const optionalFeatures = ["reads", "snapshots", "membership"] as const;
+export const optionalFeatures = ["reads", "snapshots", "membership", "duplicates"] as const;
 export type OptionalFeature = (typeof optionalFeatures)[number];
 
 /** Each completes "it has no …". */
@@ -25,6 +25,7 @@ export const featureNouns: Record<OptionalFeature, string> = {
   reads: "reads",
   snapshots: "snapshots",
   membership: "membership changes or learners",
+  duplicates: "duplicated messages",
 };
 
 export const supports = ({ unsupported }: VersionRules, feature: OptionalFeature): boolean =>
@@ -51,21 +52,23 @@ export function describeLack(variant: RaftVariant, feature: OptionalFeature): st
   return lacking ? `${lacking.name} declares that it has no ${featureNouns[feature]}` : null;
 }
 
+/** A model, or only its variant and scenario if the network is not yet known. */
+type Use = Pick<ModelSetup, "variant" | "scenario"> & Partial<Pick<ModelSetup, "searchConfig">>;
+
 /** Describes a feature that a scenario needs and its variant lacks, or returns null. */
-export function findUnsupportedUse({
-  variant,
-  scenario,
-}: Pick<ModelSetup, "variant" | "scenario">): string | null {
-  const feature = listUnsupported(variant.rules).find((each) => isUsedBy[each](scenario));
+export function findUnsupportedUse(setup: Use): string | null {
+  const { variant } = setup;
+  const feature = listUnsupported(variant.rules).find((each) => isUsedBy[each](setup));
   return feature === undefined ? null : describeLack(variant, feature);
 }
 
-const isUsedBy: Record<OptionalFeature, (scenario: Scenario) => boolean> = {
-  reads: ({ budgets }) => Boolean(budgets.reads),
-  snapshots: mayNeedSnapshot,
-  membership: (scenario) =>
+const isUsedBy: Record<OptionalFeature, (setup: Use) => boolean> = {
+  reads: ({ scenario }) => Boolean(scenario.budgets.reads),
+  snapshots: ({ scenario }) => mayNeedSnapshot(scenario),
+  membership: ({ scenario }) =>
     (scenario.voters?.length ?? Infinity) < scenario.members ||
     scenarioHasMembershipChanges(scenario),
+  duplicates: ({ searchConfig }) => Boolean(searchConfig?.network.dup),
 };
 
 /**
