@@ -61,10 +61,10 @@ function answerVoteRequest(result, { from, logTerm, index }) {
 }
 
 // For a winner, the base appends the empty entry, and sets each `next` to its index and each `match` to 0.
+// Until it wins, a candidate has no `progress`, and so sends nothing.
 function countVote(node, input, rules, base) {
   if (input.message.reject) return ignore(node);
-  const result = base(node, input, rules);
-  return result.node.role === "leader" ? sendToAll({ ...result, sent: [] }, sendEntries) : result;
+  return sendToAll({ ...base(node, input, rules), sent: [] }, sendEntries);
 }
 
 // Replication at a follower (§5.3)

@@ -15,6 +15,7 @@ import type { NodeId } from "#model/raft/ids.ts";
 import { entriesAfter, lastIndex } from "#model/raft/log.ts";
 import { isChangeValid, membershipOf } from "#model/raft/membership.ts";
 import type { NodeState } from "#model/raft/node.ts";
+import { isJsonEqual } from "#traces/util/json-diff.ts";
 import type { FollowerReturn, BenchmarkCase } from "./cases.ts";
 import { measure, reachesMajority, type Outcome } from "./measure.ts";
 import { combineHash, TimedCluster, type Protocol } from "./timed-cluster.ts";
@@ -170,8 +171,12 @@ function applyEvent(
       return cluster.step(member, kind, { kind, ...input!, ...(peer && { peer }) }) !== null;
     case "write":
       return cluster.step(leader.id, "propose", { kind: "propose" }) !== null;
-    case "transfer":
-      return cluster.step(leader.id, kind, { kind: "transferLeader", to: member }) !== null;
+    case "transfer": {
+      // A design may refuse transfers. Only one that the leader takes on can fail.
+      const result = cluster.step(leader.id, kind, { kind: "transferLeader", to: member });
+      if (result === null || result.error !== null) return false;
+      return result.sent.length > 0 || !isJsonEqual(result.node, leader);
+    }
     default: {
       const change = { kind, member };
       if (!isChangeValid(membershipOf(leader, rules), change)) return false;

@@ -20,6 +20,7 @@ import type { MappedScript, SourceLine } from "#checker/variants/loading/source-
 import { toSharedPath } from "#traces/util/shared-path.ts";
 import { listAssertionCode } from "./assertion-code.ts";
 import { listOptionalCode, type OptionalCode } from "./constant-options.ts";
+import { listRequestCode } from "./request-code.ts";
 import { listSpecificationCode } from "./specification-code.ts";
 
 /** A statement in the user's source, or an operand of `?:`, `&&` or `||` that may be skipped. */
@@ -36,6 +37,8 @@ export interface ModuleStatement {
    * or is a default value, for example. A proof must run it all the same, since it can hide a bug.
    */
   readonly isExempt: boolean;
+  /** Whether only a transfer or a read can reach it (see request-code.ts). */
+  readonly isForRequest: boolean;
 }
 
 /** The function that instrumented code calls with a position in its `reports`. It returns nothing. */
@@ -61,12 +64,13 @@ export function instrumentStatements(
     ...listSpreadGuards(program),
   ];
 
-  const statements = sites.map(({ source, line, bit, switchedOffBit, isExempt }) => ({
+  const statements = sites.map(({ source, line, bit, switchedOffBit, isExempt, isForRequest }) => ({
     file: toSharedPath(join(dirname(file), source)),
     line,
     bit,
     switchedOffBit,
     isExempt,
+    isForRequest,
   }));
   return { code: insertAll(script.code, insertions), statements, reports };
 }
@@ -86,6 +90,7 @@ function listSites(program: Program, script: MappedScript): Site[] {
   const ignored = located.filter(({ source, line }) => ignoredLines.get(source)?.has(line));
   const exempt = [...listAssertionCode(program), ...ignored.map(({ node }) => node)];
   const specifications = listSpecificationCode(program);
+  const requestCode = listRequestCode(program);
 
   return located
     .filter(({ node, kind }) => kind !== "container" && !isWithin(node, specifications))
@@ -97,6 +102,7 @@ function listSites(program: Program, script: MappedScript): Site[] {
       bit: 1n << BigInt(i),
       switchedOffBit: 1n << BigInt(length + i),
       isExempt: kind === "exempt" || isWithin(node, exempt),
+      isForRequest: isWithin(node, requestCode),
     }));
 }
 

@@ -32,6 +32,7 @@ async function measure(...runs: Run[]) {
       bit,
       switchedOffBit: 0n,
       isExempt: i === 2,
+      isForRequest: false,
     })),
   );
   const outcomes = [];
@@ -126,7 +127,14 @@ test("a proof that has failed keeps its own reason", () => {
 test("a supervised proof is rejected for a line that it has not run, which is named once", async () => {
   const { setup, scope } = buildTask();
   vi.spyOn(load, "listModuleStatements").mockReturnValue(
-    [1n, 2n].map((bit) => ({ file: "mine.ts", line: 7, bit, switchedOffBit: 0n, isExempt: false })),
+    [1n, 2n].map((bit) => ({
+      file: "mine.ts",
+      line: 7,
+      bit,
+      switchedOffBit: 0n,
+      isExempt: false,
+      isForRequest: false,
+    })),
   );
   const meter = new CoverageMeter(setup.variant, scope);
   const run = vi.fn().mockResolvedValue({ findings: [holds()], searches: [] });
