@@ -2,8 +2,8 @@
  * Derives how a member answers a message, and why: "rejects a (already voted for c)", "ignores a (lease)".
  *
  * A trace records the answer but not the reason, so we infer it from the member's state by etcd's rules.
- * In a step that `differs` from the base, a module has decided, and may have reasons of its own. Such a
- * step is not given one of etcd's.
+ * If a module has decided, it may have reasons of its own, even for the answer that etcd would have given.
+ * Such a step is not given one of etcd's.
  */
 
 import { isLeaderMessageType, type VoteRejectionReason } from "#traces/format/election-events.ts";
@@ -15,11 +15,15 @@ import type { TimelineEvent } from "#traces/render/timeline.ts";
 import type { Transition } from "./transition.ts";
 
 /** @param electionTick - The member's election timeout, which is also the length of its lease. */
-export function deriveResponse(transition: Transition, electionTick: number): TimelineEvent[] {
+export function deriveResponse(
+  transition: Transition,
+  electionTick: number,
+  hasModule: boolean,
+): TimelineEvent[] {
   const { message } = transition;
   if (message === undefined) return [];
-  if (isVoteRequest(message)) return [deriveVote(transition, message, electionTick)];
-  return deriveRefusal(transition, message);
+  if (!isVoteRequest(message)) return deriveRefusal(transition, message);
+  return [deriveVote(transition, message, electionTick, isRefusedByBase(transition, hasModule))];
 }
 
 /** For a message other than a vote request, only a refusal is worth telling. */
@@ -43,6 +47,7 @@ function deriveVote(
   transition: Transition,
   request: TraceMessage,
   electionTick: number,
+  knowsReason: boolean,
 ): TimelineEvent {
   const { member, before, after, sent } = transition;
   const {
@@ -56,8 +61,10 @@ function deriveVote(
   const vote = { member, candidate, term, hasStaleLog, isPreVote };
 
   const response = sent.find((message) => message.to === candidate && isVoteResponse(message));
-  if (response?.reject)
-    return { kind: "rejected", ...vote, ...findRejectionReason(transition, request) };
+  if (response?.reject) {
+    const reason = knowsReason ? findRejectionReason(transition, request) : { hasStaleLog: false };
+    return { kind: "rejected", ...vote, ...reason };
+  }
   if (response !== undefined) {
     const isUnrecorded = !isPreVote && after.term <= term && after.vote !== candidate;
     return { kind: "granted", ...vote, isUnrecorded };
@@ -66,24 +73,26 @@ function deriveVote(
   // The member may have decided to answer, and be waiting for its stalled disk.
   if (after.disk && after.disk.status !== "idle")
     return { kind: "note", member, text: `does not answer ${candidate}'s request for a vote` };
+  if (!knowsReason) return { kind: "ignored", ...vote };
   if (term < before.term) return { kind: "ignoredLowerTerm", ...vote };
 
   const hasLease = before.lead !== null && before.electionElapsed < electionTick;
   const keptItsTerm = after.term < term;
-  if (hasLease && keptItsTerm && answersAsBase(transition))
-    return { kind: "ignoredInLease", ...vote };
+  if (hasLease && keptItsTerm) return { kind: "ignoredInLease", ...vote };
   return { kind: "ignored", ...vote };
 }
 
-const answersAsBase = ({ differs = [] }: Transition): boolean => !differs.includes("sent");
+/** etcd's rules log each vote that they refuse. A module that refuses one without them logs no such line. */
+function isRefusedByBase({ differs = [], logLines }: Transition, hasModule: boolean): boolean {
+  if (differs.includes("sent")) return false;
+  return !hasModule || logLines.some((line) => / (rejected|ignored) (a )?Msg/.test(line));
+}
 
 /** Finds what rules out a vote, apart from the logs. */
 function findRejectionReason(
-  transition: Transition,
+  { before }: Transition,
   { from, term = 0 }: TraceMessage,
 ): VoteRejectionReason {
-  const { before } = transition;
-  if (!answersAsBase(transition)) return {};
   // In a higher term, the member has neither a vote nor a leader.
   if (term > before.term) return {};
   if (term < before.term) return { hasOldTerm: true };

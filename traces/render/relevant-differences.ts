@@ -1,0 +1,129 @@
+/**
+ * Selects the differences from the base that can matter to a violation.
+ *
+ * A port of another library differs from etcd in nearly every step, because it keeps its books in its own way.
+ * Of these two rows, only the first can explain a lost entry:
+ *
+ *     commit: 2 (base: 1)
+ *     progress of b: state probe, recentActive false (base: state replicate, recentActive true)
+ *
+ * The selection changes only what a table tells. A trace keeps all differences, and `--verbose` shows them.
+ */
+
+import { countBy, uniq } from "es-toolkit";
+
+import type { Trace, TraceStep } from "#traces/format/documents.ts";
+import type { TraceMemberState, TraceMessage } from "#traces/format/model-schema.ts";
+import { findTerm } from "./member-state.ts";
+import type { ExecutionTimeline, TimelineStep } from "./timeline.ts";
+
+type Difference = NonNullable<TraceStep["differences"]>[number];
+
+/** Returns the timeline with only those differences. If none is left, any may be the cause, so all stay. */
+export function keepRelevantDifferences(
+  { claim }: Trace,
+  timeline: ExecutionTimeline,
+): ExecutionTimeline {
+  const routineTopics = listRoutineTopics(timeline.steps);
+  const isAboutSafety = safetyProperties.includes(claim.property);
+
+  const steps = timeline.steps.map((step) => {
+    const { differences } = step.traceStep;
+    // Older traces have only the names of the fields.
+    if (differences === undefined) return step;
+    // Whatever happens in a cycle may be what undoes all progress.
+    if (step.index >= (timeline.cycleStart ?? Infinity)) return step;
+
+    const relevant = isAboutSafety ? selectRisks(differences, step) : differences;
+    const isRoutine = (each: Difference) =>
+      routineTopics.includes(nameTopic(each)) && !(isAboutSafety && nameTopic(each) === "progress");
+    return withDifferences(
+      step,
+      relevant.filter((each) => !isRoutine(each)),
+    );
+  });
+  return steps.some(({ traceStep }) => traceStep.differs) ? { ...timeline, steps } : timeline;
+}
+
+function withDifferences(step: TimelineStep, kept: readonly Difference[]): TimelineStep {
+  const { differs, differences, ...others } = step.traceStep;
+  const traceStep = kept.length > 0 ? { ...step.traceStep, differences: kept } : others;
+  return { ...step, traceStep };
+}
+
+// Any violation
+
+const bookkeepingTopics = ["own", "votes", "progress"];
+
+/** Bookkeeping that differs in this many steps is the module's way of working, and no event. */
+const minRoutineSteps = 5;
+
+/** Returns the first word of a field, as in "progress" for "progress of mn-1". */
+const nameTopic = ({ field }: Difference): string => field.split(" ")[0]!;
+
+function listRoutineTopics(steps: readonly TimelineStep[]): string[] {
+  const topics = steps.flatMap(({ traceStep }) =>
+    uniq(traceStep.differences?.map(nameTopic) ?? []),
+  );
+  const counts = countBy(topics, (topic) => topic);
+  return bookkeepingTopics.filter((topic) => (counts[topic] ?? 0) >= minRoutineSteps);
+}
+
+// A violation of safety
+
+/** Raft keeps these whatever its timers do, and whichever messages are lost. A read may depend on a clock. */
+const safetyProperties = [
+  "ElectionSafety",
+  "LeaderAppendOnly",
+  "LogMatching",
+  "LeaderCompleteness",
+  "StateMachineSafety",
+  "VoteOncePerTerm",
+  "TermMonotonic",
+  "CommitMonotonic",
+  "CommittedEntriesSurvive",
+];
+
+/** These say only when a member acts. What it then does shows in its other fields, or in its messages. */
+const timingTopics = ["electionElapsed", "heartbeatElapsed", "timeout", "lead", "leadTransferee"];
+
+/** Keeps the differences by which a member stores, claims or believes something that its base would not. */
+function selectRisks(differences: readonly Difference[], step: TimelineStep): Difference[] {
+  // Only a timeline of log lines has partial states.
+  const sender = step.after.get(step.member) as TraceMemberState;
+  const appends = step.traceStep.sent.filter(({ type }) => type === "MsgApp");
+  const areAppendsTrue = appends.every((append) => isTrueAppend(append, sender));
+
+  return differences.flatMap((difference) => {
+    const topic = nameTopic(difference);
+    if (topic === "progress") return selectHigherMatch(difference);
+    const isTrue = topic === "MsgApp" && areAppendsTrue;
+    return isTrue || promisesLess(difference) || timingTopics.includes(topic) ? [] : [difference];
+  });
+}
+
+/** A message that the module omits could have been lost anyway, and a refusal promises nothing. */
+const promisesLess = ({ field, value }: Difference): boolean =>
+  field.startsWith("Msg") && (value === "none" || value.includes("reject true"));
+
+/** Of a peer's progress, only its match index enters a commit. The rest is flow control. */
+function selectHigherMatch({ field, value, base }: Difference): Difference[] {
+  const [match, baseMatch] = [value, base].map((text) =>
+    Number(/\bmatch (\d+)/.exec(text)?.[1] ?? 0),
+  );
+  return match! > baseMatch!
+    ? [{ field, value: `match ${match}`, base: `match ${baseMatch}` }]
+    : [];
+}
+
+/** A leader may send any part of its log at any time, with any commit index that it has reached. */
+function isTrueAppend(append: TraceMessage, sender: TraceMemberState): boolean {
+  const { term, index = 0, logTerm = 0, entries = [], commit = 0 } = append;
+  if (sender.role !== "leader" || term !== sender.term || commit > sender.commit) return false;
+  if (findTerm(sender, index) !== logTerm) return false;
+
+  return entries.every((run, i) => {
+    const first = (entries[i - 1]?.last ?? index) + 1;
+    return findTerm(sender, first) === run.term && findTerm(sender, run.last) === run.term;
+  });
+}
