@@ -20,6 +20,7 @@ import { listSearchResults, summarizeRow } from "#checker/check/report/json.ts";
 import type { RowSummary, SearchResult } from "#checker/check/report/schema.ts";
 import type { Row } from "#checker/check/result.ts";
 import { runCheck } from "#checker/check/run-plan.ts";
+import { retryWithShortestTimeout } from "#checker/check/shorter-timeout.ts";
 import type { UserProperty } from "#checker/core/properties/user-code/user-property.ts";
 import { buildRollout } from "#checker/options/build-rollout.ts";
 import { createOptionsValidator } from "#checker/options/options-validator.ts";
@@ -122,7 +123,7 @@ export async function checkOnThisThread(
     { deadlineMs: computeDeadlineMs(options), signal },
     question.customProperties,
   );
-  const row = await runCheck(planCheck(question), execute);
+  const row = await retryWithShortestTimeout(await runCheck(planCheck(question), execute), execute);
   const fatalError = findFatalError(row);
   if (fatalError !== undefined) throw fatalError;
   return row;

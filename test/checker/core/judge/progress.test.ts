@@ -24,5 +24,8 @@ slowTest("the others go on once an isolated member may not campaign again", asyn
   // A restart can still bring a quorum, but the terms drift too far apart for the search to show that.
   const open = await checkCase("etcd-3.4", "cut-off-limited.json", "StableLeaderReachable");
   expect(open.findings).toMatchObject([{ verdict: "undecided" }]);
-  expect(open.traces).toEqual({});
+  expect(open.traces["StableLeaderReachable"]).toMatchObject({
+    claim: { kind: "walk" },
+    reason: expect.stringContaining("loses track of node.term") as string,
+  });
 });
