@@ -180,7 +180,9 @@ describe("an unsupported feature", () => {
 
   test("is named by a PASS, and in its report", () => {
     const row = buildRow(write('unsupported: ["membership", "reads"]'), [safe]);
-    expect(stateAnswer(row)).toMatch(/It declares no reads and no membership changes.* sole voter/);
+    expect(stateAnswer(row)).toMatch(
+      /It declares no reads and no membership changes.* entries late/,
+    );
     expect(summarizeRow(row).unsupported).toEqual(["reads", "membership"]);
   });
 

@@ -46,6 +46,14 @@ slowTest.for([
   expect((await runSearch(defineChange("etcd-3.6+parallel-fsync"), search)).verdict).toBe("pass");
 });
 
+test("a design may exclude the states in which a snapshot meets leftover entries", () => {
+  const witness = join(repositoryRoot, "checker/examples/variants/witness-design.variant.ts");
+  const verdicts = selectTasks(planFor(witness), "old-snapshot").omitted.map(
+    ({ verdict }) => verdict,
+  );
+  expect(new Set(verdicts)).toEqual(new Set(["not checked"]));
+});
+
 const goesBackByOne = () => edit("Math.min(index, rejectHint + 1)", "index", paperRaft);
 
 slowTest("one run follows a port that goes back entry by entry across the whole lag", async () => {
