@@ -67,7 +67,7 @@ export function describeChanges(
 const whereToSet =
   "Put a setting where the member has its others: in flags, in ETCD_ variables or in its --config-file. etcd ignores flags if it has that file, and does not start if a flag repeats a variable.";
 
-const upgradeGuide = "https://etcd.io/docs/latest/upgrades/";
+export const upgradeGuideUrl = "https://etcd.io/docs/latest/upgrades/";
 
 const sameTimers = "the same --heartbeat-interval and --election-timeout";
 
@@ -149,13 +149,13 @@ function listSteps(change: Change, all: readonly Change[], first: readonly strin
       ];
       if (!change.mayNeedUpgrade) return steps;
       return [
-        `Make sure that every member runs etcd 3.4 or later. To upgrade, follow ${upgradeGuide}`,
+        `Make sure that every member runs etcd 3.4 or later. To upgrade, follow ${upgradeGuideUrl}`,
         ...steps,
       ];
     }
     case "upgrade":
       return [
-        `Upgrade one minor release at a time, from its latest patch. Follow etcd's guide, which rules out some rolling upgrades, as to 3.5 with auth enabled: ${upgradeGuide}`,
+        `Upgrade one minor release at a time, from its latest patch. Follow etcd's guide, which rules out some rolling upgrades, as to 3.5 with auth enabled: ${upgradeGuideUrl}`,
         `In a rolling upgrade, restart one member at a time${order}.`,
         wait,
         `${finishPreVote} etcd 3.4 has it only with --pre-vote.`,
