@@ -65,13 +65,19 @@ export function RunDiagram({ run }: { readonly run: SavedRun }) {
           previous={undefined}
           idleRows={[]}
         />
-        <ol style={{ margin: `${rowPx / 2}px 0 0 ${geometry.width}px` }}>
-          {steps.map((step) => (
+        <ol
+          style={{
+            margin: `${rowPx / 2}px 0 0 ${geometry.width}px`,
+            padding: "0 12px",
+            listStyle: "none",
+          }}
+        >
+          {steps.map((step, i) => (
             <li
               style={{ height: `${rowPx}px`, alignContent: "center", overflow: "hidden" }}
               class={isIdle(step) ? "bounds" : ""}
             >
-              <Prose text={describeStep(step)} />
+              <Prose text={`${i + 1}. ${describeStep(step)}`} />
             </li>
           ))}
         </ol>
@@ -129,7 +135,14 @@ function listArrows(
   const term = sendStep === -1 ? 0 : (stateAfter(steps[sendStep]!).term ?? 0);
   const ends = { from: String(message.from), to: String(member), sendStep, endStep };
   return [
-    { ...ends, type: message.type, term, reject: false, outcome: "delivered", isRoutine: false },
+    {
+      ...ends,
+      type: message.type,
+      term,
+      reject: undefined,
+      outcome: "delivered",
+      isRoutine: false,
+    },
   ];
 }
 

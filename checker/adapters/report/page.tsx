@@ -30,9 +30,13 @@ export function renderTestPage(report: TestReport, runs: readonly SavedRun[]): P
       </h1>
       <table class="verdicts">
         {coverage.flatMap(([label, texts]) =>
-          texts.map((text) => (
+          texts.map((text, i) => (
             <tr>
-              <th scope="row">{label}</th>
+              {i === 0 && (
+                <th scope="row" rowSpan={texts.length}>
+                  {label}
+                </th>
+              )}
               <td style={{ textAlign: "left" }}>
                 <Prose text={text} />
               </td>
