@@ -4,13 +4,15 @@ import type { Random } from "#checker/methods/random.ts";
 import type { Run } from "./run.ts";
 
 /** Members that answer each other without end must not stop the clocks. */
-const maxDeliveriesPerTick = 300;
+const maxDeliveriesPerTick = 100;
 
 export const drawSeed = (random: Random): number => random.drawInteger(2 ** 31);
 
 export class CalmCluster {
   /** The number of ticks so far. */
   now = 0;
+  /** The number of ticks in which the messages have not come to an end. */
+  floodedTicks = 0;
   /** The running leader with the highest term, or 0 if there is none. */
   leader = 0;
   /** The tick in which that leader, or its term, last changed. */
@@ -50,6 +52,7 @@ export class CalmCluster {
       if (!this.running.includes(to)) this.#absent.add(to);
       else if (!isLost) await run.deliver(message, drawSeed(random));
     }
+    if (run.network.inFlight.length > 0) this.floodedTicks += 1;
     this.#findLeader();
   }
 

@@ -170,11 +170,13 @@ class Recovery {
     if (heirs.length === 0) return true;
 
     const heir = this.#random.pick(heirs);
-    const start = this.run.observations.length;
-    const hasLed = (): boolean =>
-      this.run.observations
-        .slice(start)
-        .some((each) => each.member === heir && each.after.isLeader);
+    // The heir may hand over again within the same tick.
+    let checked = this.run.observations.length;
+    const hasLed = (): boolean => {
+      const news = this.run.observations.slice(checked);
+      checked += news.length;
+      return news.some(({ member, after }) => member === heir && after.isLeader);
+    };
     const isTransferred = await this.#achieve({
       name: "transfer",
       isReached: hasLed,
@@ -257,14 +259,17 @@ class Recovery {
   async #achieve(goal: Goal): Promise<boolean> {
     const cluster = this.#cluster;
     const { electionTicks } = cluster;
-    const end = cluster.now + this.run.options.patience * electionTicks;
+    const { patience } = this.run.options;
+    const end = cluster.now + patience * electionTicks;
+    // A tick in which members answer each other without end costs as much as a whole timeout.
+    const lastFlood = cluster.floodedTicks + patience;
 
     let askedAt: number | null = null;
-    let hasHadLeader = false;
-    for (; cluster.now < end; await cluster.tick()) {
+    let ledAt = -Infinity;
+    for (; cluster.now < end && cluster.floodedTicks < lastFlood; await cluster.tick()) {
       if (cluster.leader === 0) continue;
       if (goal.isReached()) return true;
-      hasHadLeader ||= end - cluster.now < stableTimeouts * electionTicks;
+      ledAt = cluster.now;
 
       const isPending =
         askedAt !== null && askedAt >= cluster.leaderSince && cluster.now - askedAt < electionTicks;
@@ -278,8 +283,11 @@ class Recovery {
       askedAt = cluster.now;
     }
 
-    if (hasHadLeader) this.#reportStuck(goal.name, goal.describeLack());
-    else if (!this.#isStranded()) this.#reportStuck("leader", "no leader is elected");
+    const wait =
+      cluster.now < end ? `${patience} ticks full of messages` : `${patience} election timeouts`;
+    const hasLeader = cluster.now - ledAt < stableTimeouts * electionTicks;
+    if (hasLeader) this.#reportStuck(goal.name, goal.describeLack(), wait);
+    else if (!this.#isStranded()) this.#reportStuck("leader", "no leader is elected", wait);
     return false;
   }
 
@@ -288,13 +296,12 @@ class Recovery {
     return name !== "write" && this.#random.happens(sometimes);
   }
 
-  #reportStuck(variety: string, lack: string): void {
-    const { patience } = this.run.options;
+  #reportStuck(variety: string, lack: string, wait: string): void {
     const { down } = this.record.plan;
     const absence = down.length > 0 ? `, with ${nameMembers(down)} down` : "";
     this.run.fail(
       "EventuallyRecovers",
-      `${lack} within ${patience} election timeouts after the last fault${absence}`,
+      `${lack} within ${wait} after the last fault${absence}`,
       variety,
     );
   }
