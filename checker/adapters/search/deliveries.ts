@@ -12,7 +12,7 @@ import { request } from "./requests.ts";
 const maxDeliveriesPerMove = 60;
 const maxRareCandidates = 40;
 
-type MessageFilter = (message: Message) => boolean;
+export type MessageFilter = (message: Message) => boolean;
 
 /** Lets a group exchange the messages of this move without any fault, until none is left or `isDone`. */
 export async function flush(

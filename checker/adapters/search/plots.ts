@@ -5,10 +5,16 @@
 
 import { difference } from "es-toolkit";
 
-import type { Message } from "#checker/adapters/run/network.ts";
 import { rarely, sometimes, usually } from "#checker/methods/random.ts";
 import { readAtOldLeader, write } from "./chases.ts";
-import { deliverOldAnswers, flush, passTime, spread, watchCommits } from "./deliveries.ts";
+import {
+  deliverOldAnswers,
+  flush,
+  passTime,
+  spread,
+  watchCommits,
+  type MessageFilter,
+} from "./deliveries.ts";
 import { campaign, prepare } from "./elections.ts";
 import type { Nemesis } from "./nemesis.ts";
 import type { RequestName } from "./profile.ts";
@@ -154,33 +160,31 @@ export async function straggle(nemesis: Nemesis, leader: number): Promise<void> 
   await flush(nemesis, others, random.happens(sometimes) ? watchCommits(run) : undefined);
   await compactLogs(nemesis, others);
 
-  const isHeld = ({ from, to, cause }: Message): boolean =>
+  const isHeld: MessageFilter = ({ from, to, cause }) =>
     (from === straggler || to === straggler) && (cause >= start || nemesis.isStream);
-  await releaseInAnyOrder(nemesis, isHeld);
+  if (!nemesis.isStream && random.happens(sometimes)) await overtake(nemesis, straggler, isHeld);
+  await release(nemesis, isHeld);
 }
 
-/** Delivers held messages and their answers one by one, as far as the network lets them overtake each other. */
-async function releaseInAnyOrder(
-  nemesis: Nemesis,
-  isHeld: (message: Message) => boolean,
-): Promise<void> {
-  const { run, random, guide } = nemesis;
-  // In half of the cases, a rare message that is sent meanwhile is overtaken by all others.
-  const lastRareCause = random.happens(sometimes) ? run.nextStepId : Infinity;
-  const inOrder = nemesis.isStream ? 100 : random.pick([0, 30, 70]);
+/** Lets the newest message to a member arrive first, and its answers too. The sender then repairs a gap that is about to close. */
+async function overtake(nemesis: Nemesis, member: number, isHeld: MessageFilter): Promise<void> {
+  const { run } = nemesis;
+  const newest = run.network.inFlight.findLast(
+    (message) => message.to === member && isHeld(message),
+  );
+  if (newest === undefined) return;
+  await nemesis.deliver(newest);
+  for (const answer of run.observations.at(-1)!.sent) await nemesis.deliver(answer);
+}
 
+/** Delivers held messages and their answers one by one, more or less in their order. */
+async function release(nemesis: Nemesis, isHeld: MessageFilter): Promise<void> {
+  const { run, random } = nemesis;
+  const inOrder = nemesis.isStream ? 100 : random.pick([0, 70, 100]);
   for (let left = random.pick([4, 12, 24]); left > 0; left -= 1) {
     const held = run.network.inFlight.filter(isHeld);
-    const early = held.filter((each) => each.cause < lastRareCause || !guide.hasRareType(each));
-    const candidates = early.length > 0 && left > 2 && !nemesis.isStream ? early : held;
-    if (candidates.length === 0) return;
-
-    // A message that was rejected because it came too early may do better the second time.
-    const duplicates =
-      run.network.kind === "any" && random.happens(rarely)
-        ? run.network.sent.filter(isHeld)
-        : candidates;
-    await nemesis.deliver(random.happens(inOrder) ? candidates[0]! : random.pick(duplicates));
+    if (held.length === 0) return;
+    await nemesis.deliver(random.happens(inOrder) ? held[0]! : random.pick(held));
     if (await nemesis.chase()) return;
   }
 }
