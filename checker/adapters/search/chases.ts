@@ -25,8 +25,10 @@ export class Chaser {
 
   /** Returns true if it has taken steps. */
   readonly chase = (): Promise<boolean> | boolean => {
-    if (this.#isChasing || !this.#hasNews()) return false;
-    const pursuit = this.#findSuspect() ?? this.#findWeakLeader() ?? this.#findSplit();
+    if (this.#isChasing) return false;
+    const pursuit = this.#hasNews()
+      ? (this.#findSuspect() ?? this.#findWeakLeader() ?? this.#findSplit() ?? this.#findShadow())
+      : null;
     if (pursuit === null) return false;
 
     this.#isChasing = true;
@@ -101,6 +103,31 @@ export class Chaser {
     return null;
   }
 
+  /** A voter has taken an unusual step, and a rival of its leader still waits for its answer. */
+  #findShadow(): Pursuit | null {
+    const { nemesis } = this;
+    const { run, random, guide } = nemesis;
+    const { member: voter, delivered } = run.observations.at(-1)!;
+    const leader = delivered?.from;
+    if (leader === undefined || !nemesis.isLeader(leader)) return null;
+    if (!guide.hasRareType(delivered!) && !random.happens(rarely / 2)) return null;
+
+    const term = nemesis.termOf(leader);
+    const ask = run.network.inFlight.find(
+      ({ from, to, term: sentIn }) =>
+        to === voter && from !== leader && sentIn === term && nemesis.termOf(from) === term,
+    );
+    if (ask === undefined || nemesis.isStream) return null;
+
+    return async () => {
+      // A member that knows its leader may refuse for that reason alone.
+      if (nemesis.may("restart")) await nemesis.act("restart", voter);
+      await nemesis.beginMove();
+      if (run.network.inFlight.includes(ask)) await nemesis.deliver(ask);
+      await flush(nemesis, [voter, ask.from]);
+    };
+  }
+
   /** A member disagrees with a leader about the voters, so that each could have a quorum without the other's. */
   #findSplit(): Pursuit | null {
     const { nemesis } = this;
@@ -147,23 +174,51 @@ export async function write(nemesis: Nemesis, group: readonly number[]): Promise
 }
 
 /** Reads at a leader that has applied less than a client has seen. The read's own messages go first. */
-export async function chaseRead(nemesis: Nemesis): Promise<void> {
+export async function chaseRead(nemesis: Nemesis, percent = sometimes): Promise<void> {
   const { run, random } = nemesis;
   if (!nemesis.may("chase") || !nemesis.may("read")) return;
   const suspect = nemesis
     .listLeaders()
     .find((id) => run.states[id]!.applied.length < run.clients.seenLength);
-  if (suspect === undefined || !random.happens(sometimes)) return;
+  if (suspect === undefined || !random.happens(percent)) return;
 
   const { moveStart } = nemesis;
   nemesis.moveStart = run.nextStepId;
   if (nemesis.termOf(suspect) < nemesis.highestTerm) {
     await readAtOldLeader(nemesis, suspect);
   } else {
-    await request(nemesis, "read", suspect);
-    await spread(nemesis, nemesis.pickQuorum(suspect));
+    await readAtNewLeader(nemesis, suspect, moveStart);
   }
   nemesis.moveStart = moveStart;
+}
+
+/** Reads at a leader that has committed nothing yet, or at a follower that then learns of no commit. */
+async function readAtNewLeader(nemesis: Nemesis, leader: number, moveStart: number): Promise<void> {
+  const { run, random } = nemesis;
+  const quorum = nemesis.pickQuorum(leader);
+  if (random.happens(sometimes)) {
+    await request(nemesis, "read", leader);
+    await nemesis.act("timeout", leader);
+    return spread(nemesis, quorum);
+  }
+
+  const reader = random.pick(run.members);
+  await nemesis.act("timeout", leader);
+  const heartbeat = run.network.inFlight.findLast(
+    ({ from, to }) => from === leader && to === reader,
+  );
+  if (heartbeat === undefined || nemesis.isStream) return;
+  await nemesis.deliver(heartbeat);
+  await request(nemesis, "read", reader);
+  for (const forwarded of run.observations.at(-1)!.sent) await nemesis.deliver(forwarded);
+
+  nemesis.moveStart = moveStart;
+  await flush(
+    nemesis,
+    run.members.filter((id) => id !== reader),
+  );
+  const answer = run.network.inFlight.findLast(({ from, to }) => from === leader && to === reader);
+  if (answer !== undefined) await nemesis.deliver(answer);
 }
 
 /** Reads among the members that do not know that their leader was deposed. It then gets their old answers. */
@@ -180,6 +235,6 @@ export async function readAtOldLeader(nemesis: Nemesis, leader: number): Promise
     await nemesis.act("timeout", leader);
     await flush(nemesis, unaware);
   }
-  await deliverOldAnswers(nemesis, leader, isAnswered);
+  if (random.happens(sometimes)) await deliverOldAnswers(nemesis, leader, isAnswered);
   await flush(nemesis, unaware);
 }

@@ -21,6 +21,7 @@ export async function electSomebody(nemesis: Nemesis): Promise<number[] | null> 
   );
   const voters = random.happens(rarely) && random.happens(sometimes) ? members : quorum;
   await prepare(nemesis, candidate);
+  await addShadow(nemesis, voters);
   if (!(await campaign(nemesis, candidate, voters, 3))) return null;
 
   // The others may learn of the term, but nothing of what the leader has sent since.
@@ -47,6 +48,25 @@ function pickCandidate(nemesis: Nemesis): number {
 
   const preferred = random.pick([behind, behind, electable, electable, followers]);
   return random.pick([preferred, electable, followers, members].find((ids) => ids.length > 0)!);
+}
+
+/**
+ * Sometimes lets a member outside a quorum stand in the term that is about to be won. Its requests stay in flight,
+ * and show later whether the voters still remember their votes (see chases.ts).
+ */
+export async function addShadow(nemesis: Nemesis, voters: readonly number[]): Promise<void> {
+  const { random, members } = nemesis;
+  const term = nemesis.termOf(voters[0]!);
+  const outsiders = members.filter(
+    (id) => !voters.includes(id) && nemesis.termOf(id) === term && nemesis.couldWin(id),
+  );
+  if (outsiders.length === 0 || !random.happens(sometimes)) return;
+
+  const shadow = random.pick(outsiders);
+  await prepare(nemesis, shadow);
+  if (nemesis.hasSeenLease) await endLeases(nemesis, voters.slice(1));
+  await nemesis.beginMove();
+  await raiseTerm(nemesis, shadow, voters.slice(1));
 }
 
 /** Lets a member time out and ask these voters, until it leads. Returns whether it does. */

@@ -6,19 +6,23 @@
 import { difference } from "es-toolkit";
 
 import { rarely, sometimes, usually } from "#checker/methods/random.ts";
-import { readAtOldLeader, write } from "./chases.ts";
+import { chaseRead, readAtOldLeader, write } from "./chases.ts";
 import {
   deliverOldAnswers,
   flush,
   passTime,
   spread,
+  spreadAndPump,
   watchCommits,
   type MessageFilter,
 } from "./deliveries.ts";
-import { campaign, prepare } from "./elections.ts";
+import { addShadow, campaign, prepare } from "./elections.ts";
 import type { Nemesis } from "./nemesis.ts";
 import type { RequestName } from "./profile.ts";
 import { drawRequest, request } from "./requests.ts";
+
+/** How often the consequences of each late message come before the next one. */
+const followedUpPercent = 35;
 
 /** The move "lag": a majority commits writes, and perhaps compacts its logs. Then the leader turns to the others. */
 export async function leaveBehind(nemesis: Nemesis, leader: number): Promise<void> {
@@ -27,7 +31,14 @@ export async function leaveBehind(nemesis: Nemesis, leader: number): Promise<voi
   await flush(nemesis, quorum);
   await compactLogs(nemesis, quorum);
 
-  const group = [leader, ...difference(nemesis.members, quorum)];
+  const laggards = difference(nemesis.members, quorum);
+  if (nemesis.random.happens(rarely)) {
+    // A new leader must catch up the very members that have elected it.
+    if (nemesis.may("compact")) await request(nemesis, "compact", quorum.at(-1)!);
+    const voters = await electRival(nemesis, [leader]);
+    return spreadAndPump(nemesis, voters?.[0] ?? leader, voters ?? laggards);
+  }
+  const group = [leader, ...laggards];
   for (let left = 1 + nemesis.random.drawInteger(3); left > 0; left -= 1) {
     await nemesis.beginMove();
     await nemesis.act("timeout", leader);
@@ -43,7 +54,7 @@ async function compactLogs(nemesis: Nemesis, group: readonly number[]): Promise<
 
 /**
  * The move "usurp": a leader is replaced behind its back, in the middle of a request whose answers are delayed.
- * It then gets another request, and those answers.
+ * It then gets another request, and those answers, and may be elected again.
  */
 export async function usurp(nemesis: Nemesis, leader: number): Promise<void> {
   const { random } = nemesis;
@@ -57,13 +68,36 @@ export async function usurp(nemesis: Nemesis, leader: number): Promise<void> {
   // The new leader may have inherited a change that it does not know to be committed.
   if (interrupted === "add" || interrupted === "remove")
     await request(nemesis, interrupted, voters[0]!);
-  await write(nemesis, voters);
+  await serveClient(nemesis, voters);
   if (!nemesis.isLeader(leader)) return;
 
   await nemesis.beginMove();
-  if (nemesis.may("read") && random.happens(usually)) return readAtOldLeader(nemesis, leader);
-  await request(nemesis, "propose", leader);
-  await deliverOldAnswers(nemesis, leader, () => false);
+  if (nemesis.may("read") && random.happens(usually)) {
+    await readAtOldLeader(nemesis, leader);
+  } else {
+    await request(nemesis, "propose", leader);
+    await deliverOldAnswers(nemesis, leader, () => false);
+  }
+  if (random.happens(usually)) await reelect(nemesis, leader, voters[0]!);
+}
+
+/** Lets a client see what the first member of a group, a new leader, has committed. */
+async function serveClient(nemesis: Nemesis, group: readonly number[]): Promise<void> {
+  if (!nemesis.may("read") || nemesis.random.happens(sometimes)) return write(nemesis, group);
+  await request(nemesis, "read", group[0]!);
+  await flush(nemesis, group);
+}
+
+/** A deposed leader hears just enough from its successor to be elected again, with its requests still open. */
+async function reelect(nemesis: Nemesis, leader: number, successor: number): Promise<void> {
+  const { network } = nemesis.run;
+  while (nemesis.isLeader(leader) || !nemesis.couldWin(leader)) {
+    const next = network.inFlight.find(({ from, to }) => from === successor && to === leader);
+    if (next === undefined) return;
+    await nemesis.deliver(next);
+  }
+  const voters = nemesis.pickQuorum(leader, (id) => nemesis.isAhead(id, leader));
+  if (await campaign(nemesis, leader, voters, 3)) await chaseRead(nemesis, 100);
 }
 
 /**
@@ -107,7 +141,9 @@ export async function comeBack(nemesis: Nemesis, leader: number): Promise<void> 
 
 /** Elects a member without the help of some others. Returns it and its voters, or null. */
 async function electRival(nemesis: Nemesis, avoided: readonly number[]): Promise<number[] | null> {
-  const rivals = difference(nemesis.members, avoided).filter((id) => nemesis.couldWin(id, avoided));
+  const rivals = difference(nemesis.members, avoided).filter(
+    (id) => !nemesis.isLeader(id) && nemesis.couldWin(id, avoided),
+  );
   if (rivals.length === 0) return null;
   const rival = nemesis.random.pick(rivals);
   const voters = nemesis.pickQuorum(
@@ -115,6 +151,7 @@ async function electRival(nemesis: Nemesis, avoided: readonly number[]): Promise
     (id) => avoided.includes(id) || nemesis.isAhead(id, rival),
   );
   await prepare(nemesis, rival);
+  await addShadow(nemesis, voters);
   return (await campaign(nemesis, rival, voters, 3)) ? voters : null;
 }
 
@@ -139,12 +176,11 @@ async function requestWithoutAnswers(
  * the messages that were on their way to it or from it arrive after all.
  */
 export async function straggle(nemesis: Nemesis, leader: number): Promise<void> {
-  const { run, random, members } = nemesis;
+  const { run, random } = nemesis;
   const followers = run.votersOf(leader).filter((id) => id !== leader);
   if (followers.length < 2) return;
   await catchUp(nemesis, leader);
   const straggler = random.pick(followers);
-  const others = members.filter((id) => id !== straggler);
 
   const start = run.nextStepId;
   const name = drawRequest(nemesis, ["transfer", "read", "add", "remove"]);
@@ -153,17 +189,50 @@ export async function straggle(nemesis: Nemesis, leader: number): Promise<void> 
   const end = run.nextStepId + random.pick([0, 0, 0, 1, 2, 4]);
   await flush(nemesis, [leader, straggler], () => run.nextStepId >= end);
 
-  // A leader accepts no write until it has given up a transfer.
-  if (name === "transfer" || random.happens(rarely))
-    await passTime(nemesis, others, Math.ceil(nemesis.electionTicks / 2) + 1);
-  if (name !== "propose" || random.happens(sometimes)) await request(nemesis, "propose", leader);
-  await flush(nemesis, others, random.happens(sometimes) ? watchCommits(run) : undefined);
-  await compactLogs(nemesis, others);
+  await goOnWithout(nemesis, straggler, leader, name);
 
   const isHeld: MessageFilter = ({ from, to, cause }) =>
     (from === straggler || to === straggler) && (cause >= start || nemesis.isStream);
   if (!nemesis.isStream && random.happens(sometimes)) await overtake(nemesis, straggler, isHeld);
+  // A member whose disk stalls handles several messages before it stores the effect of the first.
+  if (nemesis.profile.moves.includes("stall") && random.happens(sometimes))
+    await nemesis.act("stall", straggler);
   await release(nemesis, isHeld);
+  if (!run.stalled.has(straggler)) return;
+  await nemesis.act("sync", straggler);
+  await release(nemesis, isHeld);
+}
+
+/** The others elect a new leader, or commit writes and changes, and compact their logs. */
+async function goOnWithout(
+  nemesis: Nemesis,
+  straggler: number,
+  leader: number,
+  lastRequest: RequestName,
+): Promise<void> {
+  const { run, random } = nemesis;
+  if (random.happens(rarely)) {
+    await electRival(nemesis, [straggler]);
+    return;
+  }
+
+  // The straggler may also stay in touch, so that only what is already on its way is late.
+  const staysInTouch = lastRequest !== "propose" && !nemesis.isStream && random.happens(sometimes);
+  if (staysInTouch) await nemesis.beginMove();
+  const others = run.members.filter((id) => id !== straggler || staysInTouch);
+
+  // A leader accepts no write until it has given up a transfer.
+  if (lastRequest === "transfer" || random.happens(rarely))
+    await passTime(nemesis, others, Math.ceil(nemesis.electionTicks / 2) + 1);
+  const name = drawRequest(nemesis, ["add", "remove"]);
+  for (let left = name === "propose" ? 0 : random.pick([1, 2]); left > 0; left -= 1) {
+    await flush(nemesis, others);
+    await request(nemesis, name, leader);
+  }
+  if (name === "propose" && (lastRequest !== "propose" || random.happens(sometimes)))
+    await request(nemesis, "propose", leader);
+  await flush(nemesis, others, random.happens(sometimes) ? watchCommits(run) : undefined);
+  await compactLogs(nemesis, others);
 }
 
 /** Lets the newest message to a member arrive first, and its answers too. The sender then repairs a gap that is about to close. */
@@ -181,11 +250,14 @@ async function overtake(nemesis: Nemesis, member: number, isHeld: MessageFilter)
 async function release(nemesis: Nemesis, isHeld: MessageFilter): Promise<void> {
   const { run, random } = nemesis;
   const inOrder = nemesis.isStream ? 100 : random.pick([0, 70, 100]);
+  const isEachFollowedUp = !nemesis.isStream && random.happens(followedUpPercent);
   for (let left = random.pick([4, 12, 24]); left > 0; left -= 1) {
     const held = run.network.inFlight.filter(isHeld);
     if (held.length === 0) return;
+    nemesis.moveStart = run.nextStepId;
     await nemesis.deliver(random.happens(inOrder) ? held[0]! : random.pick(held));
     if (await nemesis.chase()) return;
+    if (isEachFollowedUp) await flush(nemesis, run.members);
   }
 }
 

@@ -8,7 +8,7 @@ import type { Random } from "#checker/methods/random.ts";
 
 /** The moves that are one step at one member, with the weights from which a run draws each one's share. */
 const requestWeights = {
-  timeout: [1, 3],
+  timeout: [1, 2],
   tick: [0, 0, 1],
   propose: [1, 3, 5],
   restart: [0, 0, 1, 2],
@@ -25,10 +25,10 @@ const moveWeights = {
   elect: [1, 3, 6],
   contest: [0, 0, 0, 1],
   duel: [0, 1, 3],
-  echo: [0, 0, 1, 2],
-  usurp: [0, 1, 2],
+  echo: [0, 1, 3],
+  usurp: [0, 2, 4],
   comeback: [0, 1, 2],
-  straggler: [0, 1, 3],
+  straggler: [0, 3, 6],
   tails: [0, 1, 3],
   lag: [0, 1, 2],
   late: [0, 1, 3],
