@@ -15,6 +15,7 @@ export interface Failure {
   run: Run;
   /** How often the steps of that run were repeated, and how often that showed the failure again. */
   replays: { count: number; reproduced: number };
+  /** Whether shrinking has come to its own end, and not to a limit. */
   isShrunk: boolean;
   /** The number of the search's runs that ended in it. */
   runs: number;
@@ -98,16 +99,15 @@ function countReplay({ replays, run: original }: Failure, run: Run): void {
 /** Replays a shrunk run, and makes it the failure's own as soon as it has failed again. */
 async function adoptIfRepeatable(
   failure: Failure,
-  small: Run,
+  { run: small, isComplete: isShrunk }: { run: Run; isComplete: boolean },
   options: ReplayOptions,
 ): Promise<boolean> {
   const violation = violationOf(failure);
   const candidate = { ...failure, replays: { count: 0, reproduced: 0 } };
-  const isShrunk = small !== failure.run;
 
   // The candidate was found by a replay, unless that gave up early. So it is kept even if Ctrl-C ends the work now.
   const wasJudged = !violation.isStuck && !violation.death?.isHang;
-  if (isShrunk && wasJudged && options.limits.isReached())
+  if (small !== failure.run && wasJudged && options.limits.isReached())
     Object.assign(failure, { run: small, replays: { count: 1, reproduced: 1 }, isShrunk });
 
   await repeatRun(small.schedule, adaptOptions(options, violation), (run, replayer) => {

@@ -85,9 +85,6 @@ export type SavedRecovery = InferReadonly<typeof recoverySchema>;
 export const replaysSchema = strictObject({ count: countSchema, reproduced: countSchema });
 export type Replays = InferReadonly<typeof replaysSchema>;
 
-/** A file has at most this many steps. The search's runs have a few hundred. */
-const maxSteps = 100_000;
-
 export const savedRunSchema = createDocumentSchema(
   "quorate-run",
   "A run of a library's real code that violates a property, as quorate test saves it.",
@@ -113,7 +110,7 @@ export const savedRunSchema = createDocumentSchema(
     }),
     /** The first starts of the members. */
     start: Type.Array(outcomeSchema),
-    steps: Type.Array(stepSchema, { maxItems: maxSteps }),
+    steps: Type.Array(stepSchema),
     recovery: Type.Optional(recoverySchema),
   },
   1,

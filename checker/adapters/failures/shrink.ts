@@ -29,14 +29,15 @@ export async function shrinkRun(
   failing: Run,
   replayer: Replayer,
   options: ShrinkOptions,
-): Promise<Run> {
+): Promise<{ run: Run; isComplete: boolean }> {
   const shrinker = new Shrinker(failing, replayer, options);
   try {
     await shrinker.run();
+    return { run: shrinker.best, isComplete: replayer.cost < maxCost };
   } catch (error) {
     if (!(error instanceof LimitReachedError)) throw error;
+    return { run: shrinker.best, isComplete: false };
   }
-  return shrinker.best;
 }
 
 class Shrinker {

@@ -27,24 +27,29 @@ import { listInitialStates } from "./run-table.ts";
 const rowPx = 44;
 const headPx = 30;
 const pageWidthPx = 1000;
+/** A run that could not be shrunk may have thousands of steps. Its last ones lead to the violation. */
+const maxSteps = 300;
 const maxRecoverySteps = 150;
 
 export function RunDiagram({ run }: { readonly run: SavedRun }) {
-  const initial = listInitialStates(run);
+  const start = listInitialStates(run);
   const recovery = run.recovery?.steps.filter((step) => !isSilentTick(step)) ?? [];
-  const steps = placeSteps(initial, [...run.steps, ...recovery.slice(0, maxRecoverySteps)]);
+  const all = placeSteps(start, [...run.steps, ...recovery.slice(0, maxRecoverySteps)]);
+  const omitted = Math.max(0, run.steps.length - maxSteps);
+  const steps = all.slice(omitted);
+  const initial = steps[0]?.before ?? start;
+
   const timeline = buildTimeline(run, initial, steps);
   const lanes = [...initial.keys()].map((name) => buildLane(timeline, name));
   const geometry = computeDiagramGeometry(lanes.length, pageWidthPx, false);
 
   const height = (steps.length + 0.5) * rowPx;
   const y = (index: number): number => Math.min(height, Math.max(0, (index + 1) * rowPx));
-  const events = listEvents(steps.slice(0, run.steps.length));
-  const times = events.map((event, i) => ({
-    index: steps.indexOf(event.steps[0]!),
-    label: `event ${i + 1}`,
-  }));
-  if (recovery.length > 0) times.push({ index: run.steps.length, label: "no faults" });
+  const events = listEvents(all.slice(0, run.steps.length));
+  const times = events
+    .map((event, i) => ({ index: steps.indexOf(event.steps[0]!), label: `event ${i + 1}` }))
+    .filter(({ index }) => index !== -1);
+  if (recovery.length > 0) times.push({ index: run.steps.length - omitted, label: "no faults" });
 
   return (
     <div style={{ overflowX: "auto" }} tabIndex={0} role="region" aria-label="Steps">
@@ -77,7 +82,7 @@ export function RunDiagram({ run }: { readonly run: SavedRun }) {
               style={{ height: `${rowPx}px`, alignContent: "center", overflow: "hidden" }}
               class={isIdle(step) ? "bounds" : ""}
             >
-              <Prose text={`${i + 1}. ${describeStep(step)}`} />
+              <Prose text={`${omitted + i + 1}. ${describeStep(step)}`} />
             </li>
           ))}
         </ol>

@@ -7,7 +7,7 @@
  *     3 sends Heartbeat; 2 gets Append from 3 (entries 2), and applies write 1
  */
 
-import { compact, uniq } from "es-toolkit";
+import { compact, sumBy, uniq } from "es-toolkit";
 
 import type { Outcome, SavedState, SavedStep } from "#checker/adapters/failures/saved-run.ts";
 import { formatCountWithNoun, formatList, toPlainLine, truncate } from "#traces/util/format.ts";
@@ -19,6 +19,8 @@ export type States = ReadonlyMap<string, SavedState>;
 export interface PlacedStep extends SavedStep {
   readonly before: States;
   readonly after: States;
+  /** A message is late if its receiver has a later term, or has got a later message from the same sender. */
+  readonly arrival: "again" | "late" | undefined;
 }
 
 export interface RunEvent {
@@ -27,6 +29,7 @@ export interface RunEvent {
 }
 
 const maxNoteLength = 70;
+const maxIdleTexts = 3;
 
 /** A member that hides its log, as while its disk is stalled, is shown with the last one that it reported. */
 export function applyOutcomes(states: States, outcomes: readonly Outcome[]): States {
@@ -37,48 +40,80 @@ export function applyOutcomes(states: States, outcomes: readonly Outcome[]): Sta
 }
 
 export function placeSteps(start: States, steps: readonly SavedStep[]): PlacedStep[] {
+  const placed = new Map<number, PlacedStep>();
+  const delivered = new Set<string>();
+  /** For each link, the step that sent the latest message that has arrived. */
+  const latestCauses = new Map<string, number>();
+
   let before = start;
-  return steps.map((step) => {
-    const placed = { ...step, before, after: applyOutcomes(before, step.outcomes) };
-    before = placed.after;
-    return placed;
-  });
+  for (const step of steps) {
+    const { id, member, message } = step;
+    let arrival: PlacedStep["arrival"];
+    if (message !== undefined) {
+      const link = `${message.from} ${member}`;
+      const name = `${link} ${message.cause} ${message.nth} ${message.type}`;
+      const sender = placed.get(message.cause)?.after.get(String(message.from));
+      const isStale = sender !== undefined && sender.term! < before.get(String(member))!.term!;
+      const latestCause = latestCauses.get(link) ?? 0;
+      if (delivered.has(name)) arrival = "again";
+      else if (isStale || message.cause < latestCause) arrival = "late";
+      delivered.add(name);
+      latestCauses.set(link, Math.max(latestCause, message.cause));
+    }
+    const after = applyOutcomes(before, step.outcomes);
+    placed.set(id, { ...step, before, after, arrival });
+    before = after;
+  }
+  return [...placed.values()];
 }
 
 export function listEvents(steps: readonly PlacedStep[]): RunEvent[] {
   const events: RunEvent[] = [];
-  let idle: PlacedStep[] = [];
+  /** The number of the event that tells each step, by the step's ID. */
+  const numbers = new Map<number, number>();
+  let first = 0;
   for (let i = 0; i < steps.length; i += 1) {
     const step = steps[i]!;
     const election = findElection(steps, i);
-    if (election !== null) {
-      events.push({ text: describeElection(election), steps: [...idle, ...election] });
-      i += election.length - 1;
-      idle = [];
-      continue;
-    }
+    if (election === null && isIdle(step) && !step.arrival && i < steps.length - 1) continue;
 
-    const delay = describeDelay(step, steps, events);
-    if (isIdle(step) && delay === null && i < steps.length - 1) {
-      idle.push(step);
-      continue;
-    }
-    const causes = uniq(idle.filter(isTimerThatSends).map((each) => describeAction(each)));
-    const text = [...causes.slice(-2), describeStep(step, delay)].join("; ");
-    events.push({ text, steps: [...idle, step] });
-    idle = [];
+    const idle = steps.slice(first, i);
+    const origin = numbers.get(step.message?.cause ?? 0);
+    const text = election
+      ? describeElection(election)
+      : describeStep(joinTicks(step, idle), origin);
+    i += (election?.length ?? 1) - 1;
+    const own = steps.slice(first, i + 1);
+    events.push({ text: [...summarizeIdleSteps(idle), text].join("; "), steps: own });
+    for (const { id } of own) numbers.set(id, events.length);
+    first = i + 1;
   }
   return events;
+}
+
+/** Names the messages that were sent or delivered on the way to an event. The page has their notes. */
+function summarizeIdleSteps(idle: readonly PlacedStep[]): string[] {
+  const texts = idle.flatMap((step) => {
+    if (step.message !== undefined) return `${step.member} gets ${toPlainLine(step.message.type)}`;
+    return listSent(step).length > 0 ? describeTimer(step) : [];
+  });
+  const distinct = uniq(texts);
+  return distinct.length > maxIdleTexts ? ["…", ...distinct.slice(-maxIdleTexts)] : distinct;
+}
+
+/** A wait also includes the member's ticks that have changed nothing. */
+function joinTicks(step: PlacedStep, idle: readonly PlacedStep[]): PlacedStep {
+  if (step.op !== "tick") return step;
+  const earlier = idle.filter(({ op, member }) => op === "tick" && member === step.member);
+  return { ...step, arg: sumBy([...earlier, step], ({ arg }) => arg) };
 }
 
 const isTimer = ({ op }: SavedStep): boolean => op === "timeout" || op === "tick";
 
 const listSent = ({ outcomes }: SavedStep) => outcomes.flatMap(({ sent }) => sent ?? []);
 
-const isTimerThatSends = (step: SavedStep): boolean => isTimer(step) && listSent(step).length > 0;
-
 export const isIdle = (step: SavedStep): boolean =>
-  (isTimer(step) || step.op === "deliver" || step.op === "disconnect") &&
+  (isTimer(step) || step.op === "deliver") &&
   step.outcomes.every(({ state, acked, refused, reads }) => !(state ?? acked ?? refused ?? reads));
 
 export const stateBefore = ({ before, member }: PlacedStep) => before.get(String(member))!;
@@ -94,9 +129,10 @@ function findElection(steps: readonly PlacedStep[], start: number): PlacedStep[]
   if (!isTimer(timeout) || stateBefore(timeout).leader) return null;
 
   const election: PlacedStep[] = [];
-  for (const step of steps.slice(start)) {
+  for (let i = start; i < steps.length; i += 1) {
+    const step = steps[i]!;
     const isConsequence = election.some(({ id }) => id === step.message?.cause);
-    if (step !== timeout && (!isConsequence || isDuplicate(step, election))) return null;
+    if (step !== timeout && (!isConsequence || step.arrival === "again")) return null;
     election.push(step);
     if (step.member === timeout.member && isElected(step)) return election;
   }
@@ -113,51 +149,27 @@ function describeElection(election: readonly PlacedStep[]): string {
   return `${last.member} times out, and wins ${prize} ${help}`;
 }
 
-const isDuplicate = ({ id, member, message }: SavedStep, steps: readonly SavedStep[]): boolean =>
-  steps.some(
-    (earlier) =>
-      earlier.id < id &&
-      earlier.member === member &&
-      earlier.message?.cause === message?.cause &&
-      earlier.message?.from === message?.from &&
-      earlier.message?.type === message?.type &&
-      earlier.message?.nth === message?.nth,
-  );
-
-/** Says that a message arrives again, or after other events have overtaken it. Such a step is never idle. */
-function describeDelay(
-  step: PlacedStep,
-  steps: readonly PlacedStep[],
-  events: readonly RunEvent[],
-): string | null {
-  const { message } = step;
-  if (message === undefined) return null;
-  if (isDuplicate(step, steps)) return "again";
-
-  const origin = events.findIndex((event) => event.steps.some(({ id }) => id === message.cause));
-  const sender = events[origin]?.steps.find(({ id }) => id === message.cause);
-  const isStale = sender && stateAfter(sender).term! < stateBefore(step).term!;
-  return origin !== -1 && (isStale || origin < events.length - 3)
-    ? `late, from event ${origin + 1}`
-    : null;
-}
-
-/** Words one step, with what a reader would not see in the members' states. */
-export function describeStep(step: PlacedStep, delay: string | null = null): string {
+/**
+ * Words one step, with what a reader would not see in the members' states.
+ *
+ * @param origin - The number of the event in which its message was sent.
+ */
+export function describeStep(step: PlacedStep, origin?: number): string {
   const effects =
-    step.outcomes.length === 0 && step.op !== "disconnect" ? ["panics"] : listEffects(step);
+    step.outcomes.length === 0 && step.op !== "disconnect" ? ["fails"] : listEffects(step);
   if (effects.length === 0 && step.op === "deliver" && isIdle(step))
     effects.push(...listReplies(step));
-  const action = describeAction(step, delay);
+  const action = describeAction(step, origin);
   if (effects.length === 0) return action;
   const isSubject = action.startsWith(`${step.member} `);
   return `${action}, ${isSubject ? "and" : "which"} ${formatList(effects)}`;
 }
 
-function describeAction(step: PlacedStep, delay: string | null = null): string {
+function describeAction(step: PlacedStep, origin: number | undefined): string {
   const { op, member, arg, message } = step;
   switch (op) {
     case "deliver": {
+      const delay = step.arrival && origin ? `${step.arrival}, from event ${origin}` : step.arrival;
       const details = compact([delay, message!.note && truncate(message!.note, maxNoteLength)]);
       const arrival = `${member} gets ${toPlainLine(message!.type)} from ${message!.from}`;
       return details.length === 0 ? arrival : `${arrival} (${details.join("; ")})`;
@@ -191,6 +203,7 @@ function describeTimer(step: PlacedStep): string {
   const { op, member, arg } = step;
   const types = uniq(listSent(step).map(({ type }) => toPlainLine(type)));
   if (types.length > 0 && stateBefore(step).leader) return `${member} sends ${formatList(types)}`;
+  if (op === "timeout" && stateBefore(step).leader) return `${member} waits`;
   if (types.length > 0 || op === "timeout") return `${member} times out`;
   return `${member} waits for ${formatCountWithNoun(arg, "tick")}`;
 }

@@ -97,7 +97,7 @@ const toEventRow = ({ text, steps }: RunEvent, position?: number): RunRow => ({
 function abridge(rows: readonly RunRow[], maxRows: number): readonly RunRow[] {
   if (rows.length <= maxRows) return rows;
   const omitted = formatCountWithNoun(rows.length - maxRows, "event");
-  return [createRemark(`(${omitted}, which the page shows)`), ...rows.slice(-maxRows)];
+  return [createRemark(`(${omitted} left out)`), ...rows.slice(-maxRows)];
 }
 
 function listRecoveryRows(recovery: SavedRecovery, start: States, property: string): RunRow[] {

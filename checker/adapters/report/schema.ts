@@ -61,7 +61,8 @@ export const testReportSchema = createDocumentSchema(
     }),
     /** The number of messages of each type that were sent. */
     messages: Type.Record(Type.String(), countSchema),
-    recoveries: strictObject(worstCaseFields),
+    /** `stuck` counts those that did not end, but were excused by `--skip` or the adapter's `limits`. */
+    recoveries: strictObject({ ...worstCaseFields, stuck: countSchema }),
     /** The recoveries after a follower was cut off and returned, and in how many the leader was deposed. */
     incidents: strictObject({ ...worstCaseFields, deposed: countSchema }),
     /** The properties that were checked. */

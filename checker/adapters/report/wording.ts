@@ -80,7 +80,10 @@ export function listCoverage(report: TestReport): Record<string, string[]> {
   };
 }
 
-function describeWorstCase(report: TestReport, { elections, ticks }: TestReport["recoveries"]) {
+function describeWorstCase(
+  report: TestReport,
+  { elections, ticks }: Pick<TestReport["recoveries"], "elections" | "ticks">,
+) {
   const time = formatAmount(ticks, "tick");
   // Elections are counted by the terms that they begin.
   const hasTerms = report.notChecked.every(({ reason }) => !reason.includes('"term"'));
@@ -89,11 +92,14 @@ function describeWorstCase(report: TestReport, { elections, ticks }: TestReport[
 
 function describeRecoveries(report: TestReport): string[] {
   const { recoveries } = report;
-  if (recoveries.runs === 0) return [];
-  const count = formatWithThousandsSeparators(recoveries.runs);
-  return [
-    `at most ${describeWorstCase(report, recoveries)} after the last fault, in ${count} ${recoveries.runs === 1 ? "recovery" : "recoveries"}`,
-  ];
+  const { runs, stuck } = recoveries;
+  const count = `${formatWithThousandsSeparators(runs)} ${runs === 1 ? "recovery" : "recoveries"}`;
+  return compact([
+    runs > 0 &&
+      `at most ${describeWorstCase(report, recoveries)} after the last fault, in ${count}`,
+    stuck > 0 &&
+      `${formatAmount(stuck, "run")} got stuck in a way that --skip or the adapter's "limits" excuse`,
+  ]);
 }
 
 function describeIncidents(report: TestReport): string[] {

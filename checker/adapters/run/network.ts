@@ -76,8 +76,9 @@ export class Network {
       return head && (matching === "similar" || isNamed(head)) ? head : undefined;
     }
 
-    const named = this.sent.findLast(isNamed);
-    if (named && (this.kind === "any" || named.deliveries === 0)) return named;
+    // Messages are in the order of their causes, so a replay of a long run need not look at all of them.
+    const named = this.sent.findLast((message) => message.cause < name.cause || isNamed(message));
+    if (named && isNamed(named) && (this.kind === "any" || named.deliveries === 0)) return named;
     return matching === "similar" ? this.inFlight.findLast(isSimilar) : undefined;
   }
 

@@ -288,6 +288,7 @@ class Recovery {
     const hasLeader = cluster.now - ledAt < stableTimeouts * electionTicks;
     if (hasLeader) this.#reportStuck(goal.name, goal.describeLack(), wait);
     else if (!this.#isStranded()) this.#reportStuck("leader", "no leader is elected", wait);
+    this.record.isExcused = true;
     return false;
   }
 

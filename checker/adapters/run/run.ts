@@ -62,6 +62,8 @@ export interface RecoveryRecord {
   /** What has happened that is no step, such as the loss of a request. Each comes before the step with this ID. */
   readonly marks: { readonly step: number; readonly text: string }[];
   cost?: RecoveryCost;
+  /** Set if the cluster is stuck, and that is no violation because of `--skip` or the adapter's `limits`. */
+  isExcused?: true;
   /** What the return of a follower that was cut off has caused. */
   incident?: RecoveryCost & { readonly hasDeposed: boolean };
 }

@@ -32,7 +32,7 @@ export class Statistics {
     transfers: 0,
     stalls: 0,
   };
-  readonly recoveries: WorstCase = { runs: 0, elections: 0, ticks: 0 };
+  readonly recoveries = { runs: 0, elections: 0, ticks: 0, stuck: 0 };
   readonly incidents = { runs: 0, elections: 0, ticks: 0, deposed: 0 };
   readonly messagesByType = new Map<string, number>();
   /** The optional fields that some answer has had, and not as an empty list of events. */
@@ -65,6 +65,7 @@ export class Statistics {
   }
 
   addRecovery({ recovery }: Run): void {
+    if (recovery?.isExcused) this.recoveries.stuck += 1;
     if (recovery?.cost) raiseWorstCase(this.recoveries, recovery.cost);
     if (recovery?.incident) {
       raiseWorstCase(this.recoveries, recovery.incident);

@@ -5,7 +5,7 @@ import { propertyNames, type PropertyName } from "#checker/adapters/run/properti
 import { maxCallMs } from "#checker/check/executors/endless-calls.ts";
 import { createProgressReporter } from "#checker/cli/output/status-line.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
-import { formatUnknownNameError } from "#traces/util/suggest.ts";
+import { suggestSimilarNames } from "#traces/util/suggest.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 
 export interface AdapterFlags {
@@ -41,6 +41,8 @@ export function parseNames<Name extends string>(
   return given.map((name) => {
     const found = known.find((each) => each === name);
     if (found !== undefined) return found;
-    throw new UsageError(`${flag}: ${formatUnknownNameError(noun, name, known)}`);
+    const [similar] = suggestSimilarNames(name, known);
+    const hint = similar ? `Did you mean ${similar}?` : `Expected one of ${known.join(", ")}.`;
+    throw new UsageError(`${flag}: unknown ${noun} "${name}". ${hint}`);
   });
 }

@@ -4,7 +4,7 @@ import { join } from "node:path";
 
 import { attempt } from "es-toolkit";
 
-import { violationOf, type Failure } from "#checker/adapters/failures/investigate.ts";
+import { isConfirmed, violationOf, type Failure } from "#checker/adapters/failures/investigate.ts";
 import type { SavedRun } from "#checker/adapters/failures/saved-run.ts";
 import { maxLanes } from "#checker/adapters/protocol/pool.ts";
 import { maxMembers } from "#checker/adapters/protocol/schema.ts";
@@ -145,11 +145,14 @@ function announce(
   file: string | undefined,
   progress: ProgressReporter,
 ): void {
-  if (stage === "investigated" && !failure.isShrunk) return;
+  if (stage === "investigated" && !isConfirmed(failure)) return;
   const { property } = violationOf(failure);
   const steps = formatCountWithNoun(failure.run.schedule.steps.length, "step");
+  const limit = failure.isShrunk ? "" : ", until a limit ended that";
   const news =
-    stage === "found" ? `Found ${property} in a run of ${steps}` : `Shrunk ${property} to ${steps}`;
+    stage === "found"
+      ? `Found ${property} in a run of ${steps}`
+      : `Shrunk ${property} to ${steps}${limit}`;
   progress.print(file === undefined ? news : `${news}: ${toPlainLine(file)}`);
 }
 

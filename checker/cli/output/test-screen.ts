@@ -28,7 +28,7 @@ export function formatTestScreen(
   const { answer, failures, command } = report;
   const headline = stateHeadline(report);
   const file = failures[0]?.file;
-  const { Adapter = [], ...coverage } = listCoverage(report);
+  const coverage = listCoverage(report);
   const messages = isVerbose ? [describeMessages(report)] : [];
   const showsCoverage = answer !== "fail" || isVerbose;
 
@@ -41,12 +41,9 @@ export function formatTestScreen(
         formatFurtherFailure(failure, report),
         isVerbose ? formatRun(runs[i + 1]!) : [],
       ]),
-    formatCoverage(
-      showsCoverage
-        ? { ...coverage, Messages: messages, Adapter }
-        : { ...pick(coverage, ["Recovery", "Rejoin"]), Adapter },
-    ),
+    showsCoverage ? formatCoverage({ ...coverage, Messages: messages }) : [],
     [
+      ...formatSections(showsCoverage ? {} : pick(coverage, ["Recovery", "Rejoin", "Adapter"])),
       ...formatSections({ Checked: describeSearch(report) }),
       ...(page === undefined ? [] : [formatPath("Report", toPlainLine(page))]),
       ...(file === undefined ? [] : [formatPath("Repeat", formatReplayCommand(file, command))]),
