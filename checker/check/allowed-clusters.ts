@@ -13,11 +13,8 @@ import { Random } from "#checker/methods/random.ts";
 import { drawStart } from "#checker/methods/sampling/starts.ts";
 import { buildModel, rearrangedSuffix } from "#checker/options/setup.ts";
 import { isStartAllowed } from "#checker/variants/declarations/design.ts";
-import {
-  initialStatesByScenario,
-  listScenarioMembers,
-  type InitialMemberSpec,
-} from "#model/cluster/scenarios/scenarios.ts";
+import { initialStatesByScenario } from "#model/cluster/scenarios/built-in-states.ts";
+import { listScenarioMembers, type InitialMemberSpec } from "#model/cluster/scenarios/scenarios.ts";
 import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
 import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import { memoizeByObject } from "#model/memoize.ts";

@@ -15,7 +15,7 @@ import {
 } from "#checker/options/schema.ts";
 import { parseSettingValue } from "#checker/options/set-option.ts";
 import { createIntegerSchema, createRangeSchema } from "#traces/format/shared-types.ts";
-import { toPlainLine } from "#traces/util/format.ts";
+import { toPlainLine } from "#traces/util/escape.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 
 /** What to check, and in which model. A scenario, a fault or a delay limits the check to one scenario. */

@@ -18,7 +18,7 @@ import {
 } from "#checker/core/findings/reasons.ts";
 import type { MethodKind } from "#checker/core/findings/search-statistics.ts";
 import { findPremise, isRefutedBy } from "#checker/core/properties/implications.ts";
-import { toPlainLine } from "#traces/util/format.ts";
+import { toPlainLine } from "#traces/util/escape.ts";
 import { givesUpAfter, hasSkippedPremise, isTooLarge, type Policy } from "./policy.ts";
 import { formatLocations, type Decision, type Statement } from "./result.ts";
 import type { Task } from "./task.ts";

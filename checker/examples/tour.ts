@@ -3,7 +3,7 @@
 import { checkModel } from "#checker/core/check-model.ts";
 import { findProperty, safetyProperties } from "#checker/core/properties/properties.ts";
 import { defaultSearchConfig, overrideSearchConfig } from "#model/cluster/config.ts";
-import { builtInScenarios } from "#model/cluster/scenarios/scenarios.ts";
+import { builtInScenarios } from "#model/cluster/scenarios/catalog.ts";
 import { etcdVariants } from "#model/cluster/variants/variants.ts";
 
 // Three members, one of which has just rebooted. Every message arrives before the next tick.

@@ -8,7 +8,7 @@
 
 import { compact } from "es-toolkit";
 
-import type { InitialMemberSpec } from "#model/cluster/scenarios/scenarios.ts";
+import { termInSpec, type InitialMemberSpec } from "#model/cluster/scenarios/scenarios.ts";
 import { noNode } from "#model/raft/ids.ts";
 
 interface Cluster {
@@ -83,14 +83,14 @@ function* checkElection({ term, lead }: InitialMemberSpec, cluster: Cluster) {
 /** A leader has every entry of its term, and all that was committed up to that term. It commits first. */
 function* checkAgainstLeader(member: InitialMemberSpec, leader: InitialMemberSpec) {
   const { name, log, commit } = member;
-  if (log.some(({ term, last }) => term === leader.term && term !== termAt(leader, last)))
+  if (log.some(({ term, last }) => term === leader.term && term !== termInSpec(leader, last)))
     yield `${name} has entries of term ${leader.term} that its leader, ${leader.name}, lacks`;
   // A later leader may have committed more.
   if (member.term > leader.term) return;
 
   if (!hasCommittedEntries(leader, member))
     yield `the leader, ${leader.name}, lacks entries that ${name} has committed`;
-  if (termAt(member, commit) === leader.term && commit > leader.commit)
+  if (termInSpec(member, commit) === leader.term && commit > leader.commit)
     yield `${name} has committed more than its leader, ${leader.name}`;
 }
 
@@ -99,7 +99,7 @@ const isMajority = ({ voters }: Cluster, test: (voter: InitialMemberSpec) => boo
 
 /** By Log Matching, two logs that agree on the last committed entry agree on all of them. */
 const hasCommittedEntries = (holder: WithLog, committer: InitialMemberSpec): boolean =>
-  termAt(holder, committer.commit) === termAt(committer, committer.commit);
+  termInSpec(holder, committer.commit) === termInSpec(committer, committer.commit);
 
 /** Tests whether the first log is more up to date than the second (Raft §5.4.1). */
 function isAhead(a: WithLog, b: WithLog): boolean {
@@ -114,7 +114,3 @@ interface WithLog {
 
 export const lastIndexOf = ({ log }: WithLog): number => log.at(-1)?.last ?? 0;
 const lastTermOf = ({ log }: WithLog): number => log.at(-1)?.term ?? 0;
-
-/** Returns undefined if the log ends before `index`. */
-export const termAt = ({ log }: WithLog, index: number): number | undefined =>
-  index === 0 ? 0 : log.find(({ last }) => last >= index)?.term;

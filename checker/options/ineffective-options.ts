@@ -7,9 +7,9 @@
 import { maxBy } from "es-toolkit";
 
 import { listBudgets, listTargetedBudgets } from "#model/cluster/scenarios/budgets.ts";
+import { builtInScenarios } from "#model/cluster/scenarios/catalog.ts";
 import {
   resolveMemberRules,
-  builtInScenarios,
   listScenarioConfChanges,
   scenarioHasLateApplication,
   scenarioHasMembershipChanges,

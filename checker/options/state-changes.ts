@@ -9,12 +9,12 @@
 import { difference, maxBy, sortBy } from "es-toolkit";
 import { produce, type Draft } from "immer";
 
-import type { Scenario } from "#model/cluster/scenarios/scenarios.ts";
+import { termInSpec, type Scenario } from "#model/cluster/scenarios/scenarios.ts";
 import type { ScenarioFileMember } from "#traces/format/input-files.ts";
 import { toScenarioFile } from "#traces/format/scenario-file.ts";
 import { pickDefined } from "#traces/util/pick-defined.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import { lastIndexOf, listContradictions, termAt } from "./contradictions.ts";
+import { lastIndexOf, listContradictions } from "./contradictions.ts";
 import { parseScenarioDocument } from "./scenario-files.ts";
 
 type Member = Draft<ScenarioFileMember>;
@@ -128,10 +128,10 @@ function resetLeadership(member: Member): void {
 /** Cuts a log short, or extends it as the longest log that begins with it does. */
 function setLastIndex(member: Member, index: number, cluster: readonly Member[]): void {
   const end = lastIndexOf(member);
-  const extensions = cluster.filter((other) => termAt(other, end) === termAt(member, end));
+  const extensions = cluster.filter((other) => termInSpec(other, end) === termInSpec(member, end));
   const longest = maxBy(extensions, lastIndexOf) ?? member;
   // Beyond the end of every log, the last term goes on.
-  const term = termAt(longest, index) ?? longest.log.at(-1)?.term ?? member.term;
+  const term = termInSpec(longest, index) ?? longest.log.at(-1)?.term ?? member.term;
 
   member.log = longest.log.filter(({ last }) => last <= index);
   if (lastIndexOf(member) < index) member.log.push({ term, last: index });

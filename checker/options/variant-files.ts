@@ -10,7 +10,8 @@ import { basename } from "node:path";
 
 import { attempt } from "es-toolkit";
 
-import { loadVariant, toVariantName } from "#checker/variants/loading/load.ts";
+import { loadVariant } from "#checker/variants/loading/load.ts";
+import { toVariantName } from "#checker/variants/loading/parse.ts";
 import { mutantVariants } from "#checker/variants/mutants.ts";
 import { findReleaseVariant, latestKnownPatchVersions } from "#model/cluster/variants/releases.ts";
 import { etcdVariants, type RaftVariant } from "#model/cluster/variants/variants.ts";

@@ -11,7 +11,7 @@
 import { parse, type AnyNode, type Comment, type Expression } from "acorn";
 import { ancestor } from "acorn-walk";
 
-import { toPlainLine } from "#traces/util/format.ts";
+import { toPlainLine } from "#traces/util/escape.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 
 /** The keys that lead to a value which the code uses whole, such as ["raft", "rounds"]. */

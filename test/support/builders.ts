@@ -13,8 +13,8 @@ import {
   type SearchConfigOverrides,
 } from "#model/cluster/config.ts";
 import { createMember, type Member } from "#model/cluster/member.ts";
+import { builtInScenarios } from "#model/cluster/scenarios/catalog.ts";
 import {
-  builtInScenarios,
   hasPowerLosses,
   type InitialMemberSpec,
   type Scenario,

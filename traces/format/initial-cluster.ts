@@ -7,11 +7,8 @@
  * Each check of a single member returns the part of that message from the dot on, or null.
  */
 
-import {
-  initialStatesByScenario,
-  type InitialMemberSpec,
-  type Scenario,
-} from "#model/cluster/scenarios/scenarios.ts";
+import { initialStatesByScenario } from "#model/cluster/scenarios/built-in-states.ts";
+import type { InitialMemberSpec, Scenario } from "#model/cluster/scenarios/scenarios.ts";
 import { noNode } from "#model/raft/ids.ts";
 import { listSingleChanges } from "#model/raft/membership.ts";
 import type { SingleChange } from "#model/raft/node.ts";

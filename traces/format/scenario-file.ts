@@ -1,5 +1,5 @@
+import { initialStatesByScenario } from "#model/cluster/scenarios/built-in-states.ts";
 import {
-  initialStatesByScenario,
   listScenarioConfChanges,
   listScenarioMembers,
   startsWithNewMember,

@@ -1,7 +1,7 @@
 /** Words the command with which a page offers to replay its trace. */
 
 import type { Trace } from "#traces/format/documents.ts";
-import { quoteForShell } from "#traces/util/format.ts";
+import { quoteForShell } from "#traces/util/shell.ts";
 
 /** The name under which a page saves its own trace. */
 export const savedTraceName = "saved.trace.json";

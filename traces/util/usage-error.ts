@@ -1,4 +1,4 @@
-import { escapeUntrustedText } from "./format.ts";
+import { escapeUntrustedText } from "./escape.ts";
 import type { Result } from "./result.ts";
 
 export type UserFileKind =

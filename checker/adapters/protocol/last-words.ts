@@ -9,7 +9,7 @@
 
 import { stripVTControlCharacters } from "node:util";
 
-import { toPlainLine } from "#traces/util/format.ts";
+import { toPlainLine } from "#traces/util/escape.ts";
 
 export interface LastWords {
   /** The line that names the cause, or else the last one. It is null if nothing was written. */

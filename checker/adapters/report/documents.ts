@@ -12,7 +12,7 @@ import {
   type PropertyName,
 } from "#checker/adapters/run/properties.ts";
 import type { SearchOptions, SearchResult } from "#checker/adapters/search/search.ts";
-import { toPlainLine } from "#traces/util/format.ts";
+import { toPlainLine } from "#traces/util/escape.ts";
 import type { ReportedFailure, TestReport } from "./schema.ts";
 
 export function toSavedRun(

@@ -10,7 +10,8 @@
 import { compact, sumBy, uniq } from "es-toolkit";
 
 import type { Outcome, SavedState, SavedStep } from "#checker/adapters/failures/saved-run.ts";
-import { formatCountWithNoun, formatList, toPlainLine, truncate } from "#traces/util/format.ts";
+import { toPlainLine } from "#traces/util/escape.ts";
+import { formatCountWithNoun, formatList, truncate } from "#traces/util/format.ts";
 
 /** The state of each member, by its name. */
 export type States = ReadonlyMap<string, SavedState>;

@@ -17,11 +17,11 @@ import {
   type Facet,
   type Row,
 } from "#traces/render/table/layout.ts";
+import { toPlainLine } from "#traces/util/escape.ts";
 import {
   formatCountWithNoun,
   formatList,
   formatTimesOccurred,
-  toPlainLine,
   wrapText,
 } from "#traces/util/format.ts";
 import {

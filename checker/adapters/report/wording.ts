@@ -3,16 +3,16 @@
 import { compact } from "es-toolkit";
 
 import type { Replays, SavedRun } from "#checker/adapters/failures/saved-run.ts";
+import { toPlainLine } from "#traces/util/escape.ts";
 import {
   endSentence,
   formatCountWithNoun,
   formatDuration,
   formatList,
   formatWithThousandsSeparators,
-  quoteForShell,
-  toPlainLine,
   truncate,
 } from "#traces/util/format.ts";
+import { quoteForShell } from "#traces/util/shell.ts";
 import { exercises } from "./documents.ts";
 import type { TestReport } from "./schema.ts";
 

@@ -17,7 +17,7 @@ import {
   type ResetAnswer,
 } from "#checker/adapters/protocol/schema.ts";
 import { LimitReachedError } from "#checker/core/explore/limits.ts";
-import { toPlainLine } from "#traces/util/format.ts";
+import { toPlainLine } from "#traces/util/escape.ts";
 import { ClientChecks, type ClientEvents } from "./client-checks.ts";
 import { readMemberState, unstartedState, type MemberState } from "./member-state.ts";
 import { Network, type Matching, type Message } from "./network.ts";

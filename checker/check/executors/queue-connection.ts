@@ -19,7 +19,7 @@ import type { Task } from "#checker/check/task.ts";
 import { hashSourceTexts } from "#checker/variants/loading/compile.ts";
 import { hasUserModule } from "#checker/variants/mutants.ts";
 import type { RaftVariant } from "#model/cluster/variants/variants.ts";
-import { toPlainLine } from "#traces/util/format.ts";
+import { toPlainLine } from "#traces/util/escape.ts";
 import { getQuorateSourceHash } from "#traces/util/package-files.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 

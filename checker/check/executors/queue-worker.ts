@@ -12,7 +12,8 @@ import { delay, memoize, noop, uniq } from "es-toolkit";
 import { rethrowCrash } from "#checker/check/failures.ts";
 import { isViolation, type Result } from "#checker/check/result.ts";
 import type { RaftVariant } from "#model/cluster/variants/variants.ts";
-import { formatList, toPlainLine } from "#traces/util/format.ts";
+import { toPlainLine } from "#traces/util/escape.ts";
+import { formatList } from "#traces/util/format.ts";
 import {
   abandoned,
   builtInQueue,

@@ -4,7 +4,7 @@ import { join } from "node:path";
 
 import type { Command } from "commander";
 
-import { findModuleScript } from "#checker/variants/loading/load.ts";
+import { findModuleScript } from "#checker/variants/loading/registry.ts";
 import { parseDestination } from "#traces/save/destination.ts";
 import { OutputFolder } from "#traces/save/output-folder.ts";
 import { saveFile } from "#traces/save/save-files.ts";

@@ -10,15 +10,16 @@ import {
 } from "#checker/adapters/failures/repeat-saved.ts";
 import type { SavedRun } from "#checker/adapters/failures/saved-run.ts";
 import type { AdapterOptions } from "#checker/adapters/protocol/pool.ts";
-import type { Run } from "#checker/adapters/run/run.ts";
 import { toSavedRun } from "#checker/adapters/report/documents.ts";
 import { describeFailure, showCommand } from "#checker/adapters/report/wording.ts";
+import type { Run } from "#checker/adapters/run/run.ts";
 import { exitCodes, type Answer } from "#checker/check/decide-answer.ts";
 import { runInterruptibly } from "#checker/cli/interrupt.ts";
 import { formatSections, formatVerdict, joinParagraphs } from "#checker/cli/output/layout.ts";
 import { formatRun } from "#checker/cli/output/test-screen.ts";
 import { readTextFile } from "#checker/options/user-files.ts";
-import { escapeUntrustedText, formatCountWithNoun, toPlainLine } from "#traces/util/format.ts";
+import { escapeUntrustedText, toPlainLine } from "#traces/util/escape.ts";
+import { formatCountWithNoun } from "#traces/util/format.ts";
 import { readAdapterFlags, type AdapterFlags } from "./adapter-flags.ts";
 import type { CommandContext } from "./options.ts";
 

@@ -6,7 +6,7 @@ import type { Writable } from "node:stream";
 
 import { isFunction } from "es-toolkit";
 
-import { escapeUntrustedText } from "#traces/util/format.ts";
+import { escapeUntrustedText } from "#traces/util/escape.ts";
 
 // These are taken before `divertOtherOutput` replaces them.
 const writeToStdoutStream = process.stdout.write.bind(process.stdout);

@@ -12,7 +12,8 @@ import {
   listCoverage,
   stateHeadline,
 } from "#checker/adapters/report/wording.ts";
-import { formatWithThousandsSeparators, toPlainLine, wrapText } from "#traces/util/format.ts";
+import { toPlainLine } from "#traces/util/escape.ts";
+import { formatWithThousandsSeparators, wrapText } from "#traces/util/format.ts";
 import { formatPath, formatSections, formatVerdict, joinParagraphs } from "./layout.ts";
 
 /** The page has all of them. */

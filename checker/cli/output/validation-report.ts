@@ -1,7 +1,8 @@
 /** Formats the text report of `quorate validate` on etcd's logs. */
 
 import type { LogValidationReport } from "#traces/logs/validation-report.ts";
-import { formatCountWithNoun, formatList, toPlainLine, wrapText } from "#traces/util/format.ts";
+import { toPlainLine } from "#traces/util/escape.ts";
+import { formatCountWithNoun, formatList, wrapText } from "#traces/util/format.ts";
 
 /** Formats a sentence as a wrapped paragraph that starts with "Note:". */
 export const formatReportNote = (note: string): string =>

@@ -16,7 +16,8 @@ import type { ObservableMemberState } from "#model/cluster/member.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
 import type { NodeId } from "#model/raft/ids.ts";
 import { phrase, type InvariantFailure } from "./invariant-failure.ts";
-import { lastEntryIndexOfLog, type ClusterInvariant } from "./invariants.ts";
+import type { ClusterInvariant } from "./invariants.ts";
+import { lastEntryIndexOfLog } from "./log-comparison.ts";
 
 /** As in etcd, the ID 0 stands for no member. */
 const noNode = 0 as NodeId;

@@ -2,10 +2,10 @@
 
 import { compact, sumBy } from "es-toolkit";
 
-import type { LogValidationReport } from "#traces/logs/validation-report.ts";
 import type { LogHistory, Reset } from "#traces/logs/history/history.ts";
 import { describeReset } from "#traces/logs/parse/reset.ts";
-import { toPlainLine } from "#traces/util/format.ts";
+import type { LogValidationReport } from "#traces/logs/validation-report.ts";
+import { toPlainLine } from "#traces/util/escape.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { quorateVersion } from "#traces/util/version.ts";
 import { findInvariantViolationsInLogs } from "./log-invariants.ts";

@@ -11,8 +11,8 @@ import type { Statement } from "#checker/incident/schema.ts";
 import { listInputPaths } from "#checker/incident/wording/explanation.ts";
 import type { LogHistory } from "#traces/logs/history/history.ts";
 import { formatTimeOfDay } from "#traces/logs/history/timestamps.ts";
+import { toPlainLine } from "#traces/util/escape.ts";
 import { hideLocalPaths } from "#traces/util/files.ts";
-import { toPlainLine } from "#traces/util/format.ts";
 import { groupToMap } from "#traces/util/group.ts";
 
 type CitedLine = Statement["lines"][number];

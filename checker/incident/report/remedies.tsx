@@ -2,12 +2,12 @@
 
 import { RecoveryPlot } from "#checker/check/figures/recovery-plot.tsx";
 import { StateSpaces } from "#checker/check/figures/state-spaces.tsx";
+import type { RemedyRow } from "#checker/incident/schema.ts";
 import type { CheckedRemedy, Incident } from "#checker/incident/types.ts";
 import type { Chapter } from "#checker/incident/wording/story.ts";
 import { CommandBlock } from "#traces/render/html/page-helpers.tsx";
-import { quoteForShell } from "#traces/util/format.ts";
+import { quoteForShell } from "#traces/util/shell.ts";
 import { TableHead } from "./parts.tsx";
-import type { RemedyRow } from "#checker/incident/schema.ts";
 import { fileNames, nameLivelock, traceNames } from "./traces.ts";
 
 export function Remedies({ incident, directory }: { incident: Incident; directory: string }) {

@@ -5,18 +5,14 @@ import { compact, uniq } from "es-toolkit";
 import type { Analysis } from "#checker/incident/explain/analysis.ts";
 import type { Match, MatchResult } from "#checker/incident/explain/match.ts";
 import { listStatedVersions, type Settings } from "#checker/incident/explain/settings.ts";
-import type { Statement } from "#checker/incident/schema.ts";
 import { listEpisodeLines, minTraceMembers } from "#checker/incident/reproduction/episodes.ts";
+import type { Statement } from "#checker/incident/schema.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { maxClusterSize } from "#traces/format/model-schema.ts";
 import type { ResolvedTimers } from "#traces/logs/history/timers.ts";
 import { formatTimeOfDay } from "#traces/logs/history/timestamps.ts";
-import {
-  formatCountWithNoun,
-  formatDuration,
-  formatList,
-  toPlainLine,
-} from "#traces/util/format.ts";
+import { toPlainLine } from "#traces/util/escape.ts";
+import { formatCountWithNoun, formatDuration, formatList } from "#traces/util/format.ts";
 import { citeLines } from "./statement.ts";
 
 export function describeMatch(result: MatchResult): Statement {

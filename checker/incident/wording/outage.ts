@@ -1,6 +1,5 @@
 /** Sums up an outage, as in "no stable leader for 13 s after mn-1 rejoined". */
 
-import type { ExplainedOutage } from "#checker/incident/explain/outages.ts";
 import type { Logs } from "#checker/incident/explain/logs.ts";
 import {
   beganWithTimeout,
@@ -9,8 +8,10 @@ import {
   type Length,
   type Outage,
 } from "#checker/incident/explain/outage.ts";
+import type { ExplainedOutage } from "#checker/incident/explain/outages.ts";
 import type { OutageSummary } from "#checker/incident/schema.ts";
-import { formatDuration, formatList, toPlainLine } from "#traces/util/format.ts";
+import { toPlainLine } from "#traces/util/escape.ts";
+import { formatDuration, formatList } from "#traces/util/format.ts";
 import { describeCause, describeEvidence } from "./cause.ts";
 import { formatTime } from "./statement.ts";
 

@@ -4,14 +4,11 @@ import { compact, sumBy } from "es-toolkit";
 
 import { formatChance } from "#checker/check/report/estimate.ts";
 import { describeMean, formatSeconds } from "#checker/check/report/table.ts";
-import type { CheckedRemedy } from "#checker/incident/types.ts";
 import { boundsNewEntries } from "#checker/check/result.ts";
 import type { RemedyRow, RemedyTable } from "#checker/incident/schema.ts";
-import {
-  formatCountWithNoun,
-  formatWithThousandsSeparators,
-  toPlainLine,
-} from "#traces/util/format.ts";
+import type { CheckedRemedy } from "#checker/incident/types.ts";
+import { toPlainLine } from "#traces/util/escape.ts";
+import { formatCountWithNoun, formatWithThousandsSeparators } from "#traces/util/format.ts";
 import { describeChanges } from "./advice.ts";
 
 /**

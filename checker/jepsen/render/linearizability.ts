@@ -5,12 +5,11 @@ import type {
   LinearizabilityResult,
   LinearizabilityViolation,
 } from "#checker/jepsen/schema.ts";
+import { escapeUntrustedText, toPlainLine } from "#traces/util/escape.ts";
 import {
-  escapeUntrustedText,
   formatCountWithNoun,
   formatList,
   formatWithThousandsSeparators,
-  toPlainLine,
 } from "#traces/util/format.ts";
 
 /** The number of violations that a report shows in detail. JSON lists all of them. */

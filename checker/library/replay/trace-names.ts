@@ -6,7 +6,7 @@ import { findProperty } from "#checker/core/properties/properties.ts";
 import { findBuiltInVariant } from "#checker/options/variant-files.ts";
 import { joinRules } from "#checker/variants/loading/join-variants.ts";
 import { hasUserModule, mutantVariants } from "#checker/variants/mutants.ts";
-import { findReservedScenario } from "#model/cluster/scenarios/scenarios.ts";
+import { findReservedScenario } from "#model/cluster/scenarios/catalog.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { findClosestVariant } from "#traces/render/configuration.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";

@@ -1,6 +1,6 @@
 /** Compares the logs of members, so that a random search can tell which states are close to losing an entry. */
 
-import { findFirstLogConflict } from "#checker/core/properties/invariants.ts";
+import { findFirstLogConflict } from "#checker/core/properties/log-comparison.ts";
 import { lastIndex } from "#model/raft/log.ts";
 import type { NodeState } from "#model/raft/node.ts";
 

@@ -8,8 +8,8 @@
 
 import { maxBy, range } from "es-toolkit";
 
-import { findMissingEntry } from "#checker/core/properties/invariants.ts";
 import { lastEntryOf } from "#checker/core/properties/leaders.ts";
+import { findMissingEntry } from "#checker/core/properties/log-comparison.ts";
 import {
   includesDeclaredQuorum,
   includesQuorum,

@@ -1,6 +1,6 @@
 /** Tells what a user's module or property has done from what quorate has. */
 
-import { toPlainLine } from "#traces/util/format.ts";
+import { toPlainLine } from "#traces/util/escape.ts";
 
 /** The file name of a compiled module in stack traces. */
 export const userScriptName = "user-module";

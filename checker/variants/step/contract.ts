@@ -32,7 +32,7 @@ import type { RaftStepResult } from "#model/raft/inputs.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import { withOwn } from "#model/raft/update.ts";
-import { escapeUntrustedText } from "#traces/util/format.ts";
+import { escapeUntrustedText } from "#traces/util/escape.ts";
 import { freeze } from "#traces/util/freeze.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
 import { UsageError } from "#traces/util/usage-error.ts";

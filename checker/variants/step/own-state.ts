@@ -11,7 +11,7 @@ import { withNode, type RaftStepResult } from "#model/raft/inputs.ts";
 import { mergeEntryRuns } from "#model/raft/log.ts";
 import type { NodeState, VariantModuleState } from "#model/raft/node.ts";
 import { copyNode } from "#model/raft/update.ts";
-import { toPlainLine } from "#traces/util/format.ts";
+import { toPlainLine } from "#traces/util/escape.ts";
 
 export class OwnStateCodec {
   /** The declared `own`, which a node has if it omits the field. */

@@ -16,7 +16,7 @@ import type { RaftStepResult } from "#model/raft/inputs.ts";
 import { mergeEntryRuns } from "#model/raft/log.ts";
 import type { NodeState, VariantModuleState } from "#model/raft/node.ts";
 import { copyNode, withOwn } from "#model/raft/update.ts";
-import { toPlainLine } from "#traces/util/format.ts";
+import { toPlainLine } from "#traces/util/escape.ts";
 import { stepBase } from "./base-step.ts";
 import { assertKnownRulesOnce } from "./known-rules.ts";
 

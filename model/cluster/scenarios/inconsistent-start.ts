@@ -5,10 +5,10 @@
  */
 
 import { asNodeId, noNode } from "#model/raft/ids.ts";
-import { termAt as termOfEntry } from "#model/raft/log.ts";
+import { termAt } from "#model/raft/log.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import { hasQuorum } from "#model/raft/quorum.ts";
-import type { MemberSpec, Scenario } from "./scenarios.ts";
+import { termInSpec, type MemberSpec, type Scenario } from "./scenarios.ts";
 
 type Cluster = readonly MemberSpec[];
 /** Tests whether the members that satisfy a condition include a quorum. */
@@ -39,7 +39,7 @@ export const hasFalseAcknowledgment = (nodes: readonly NodeState[]): boolean =>
     leader.progress.some(({ id, match }) => {
       const { term, log } = nodes[id - 1]!;
       const isCompacted = match < Math.max(log.base.last, leader.log.base.last);
-      const hasEntry = isCompacted || termOfEntry(log, match) === termOfEntry(leader.log, match);
+      const hasEntry = isCompacted || termAt(log, match) === termAt(leader.log, match);
       return match > 0 && (term < leader.term || !hasEntry);
     }),
   );
@@ -81,7 +81,9 @@ function isSourceOfTerm(leader: MemberSpec, cluster: Cluster): boolean {
   const { term, last } = endOf(leader);
   const isAhead = (other: MemberSpec): boolean =>
     (endOf(other, term).term === term && endOf(other, term).last > last) ||
-    (other.term === term && other.commit > leader.commit && termAt(other, other.commit) === term);
+    (other.term === term &&
+      other.commit > leader.commit &&
+      termInSpec(other, other.commit) === term);
   return term === leader.term && !cluster.some(isAhead);
 }
 
@@ -89,8 +91,8 @@ function isSourceOfTerm(leader: MemberSpec, cluster: Cluster): boolean {
 function isCommitDurable(member: MemberSpec, cluster: Cluster, isQuorum: QuorumTest): boolean {
   const { commit } = member;
   if (commit === 0) return true;
-  const term = termAt(member, commit)!;
-  const hasEntry = (other: MemberSpec): boolean => termAt(other, commit) === term;
+  const term = termInSpec(member, commit)!;
+  const hasEntry = (other: MemberSpec): boolean => termInSpec(other, commit) === term;
   const isOutdated = (other: MemberSpec): boolean =>
     (endOf(other).term - term || endOf(other).last - commit) < 0;
   return isQuorum(hasEntry) && cluster.every((other) => hasEntry(other) || isOutdated(other));
@@ -99,6 +101,3 @@ function isCommitDurable(member: MemberSpec, cluster: Cluster, isQuorum: QuorumT
 /** Returns the term and the index of a member's last entry whose term is at most `maxTerm`. */
 const endOf = ({ log }: MemberSpec, maxTerm = Infinity): MemberSpec["log"][number] =>
   log.findLast(({ term }) => term <= maxTerm) ?? { term: 0, last: 0 };
-
-const termAt = ({ log }: MemberSpec, index: number): number | undefined =>
-  log.find(({ last }) => last >= index)?.term;

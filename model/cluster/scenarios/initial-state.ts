@@ -39,10 +39,10 @@ import {
 } from "#model/raft/restart.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import { copyNode } from "#model/raft/update.ts";
+import { initialStatesByScenario } from "./built-in-states.ts";
 import { buildLog, createLeaderNode } from "./initial-leader.ts";
 import {
   hasUnappliedEntries,
-  initialStatesByScenario,
   listScenarioConfChanges,
   resolveMemberRules,
   scenarioHasMembershipChanges,

@@ -1,10 +1,10 @@
 /**
- * Defines the built-in scenarios. Each is an initial cluster and a set of allowed faults. The
- * member names (mn-0, mn-1 and sn-2) come from the etcd 3.1.4 incident (etcd#9464), whose logs are
- * in traces/examples/incident.txt. initial-state.ts turns a scenario into a state of the model.
+ * Defines a scenario: an initial cluster, and a set of allowed faults. catalog.ts has the built-in ones, and
+ * initial-state.ts turns a scenario into a state of the model.
+ *
+ * The default names of members (mn-0, mn-1 and sn-2) come from the etcd 3.1.4 incident (etcd#9464), whose
+ * logs are in traces/examples/incident.txt.
  */
-
-import { cartesianProduct } from "es-toolkit";
 
 import type { MemberReplacementStep } from "#model/cluster/config.ts";
 import type { BrokenLink } from "#model/cluster/member.ts";
@@ -12,7 +12,7 @@ import type { UpgradeRule } from "#model/cluster/variants/upgrades.ts";
 import { noNode, asNodeId, type NodeId } from "#model/raft/ids.ts";
 import type { ConfChange, VariantModuleState } from "#model/raft/node.ts";
 import type { MemberRuleOverrides, RaftRules, ClusterSettings } from "#model/raft/rules.ts";
-import { zeroFaultBudgets, type FaultBudgets } from "./budgets.ts";
+import type { FaultBudgets } from "./budgets.ts";
 
 /** A member's number in the model, its name, and its ID in etcd's logs. */
 export interface MemberIdentity {
@@ -121,164 +121,6 @@ export const scenarioNames = [
 ] as const;
 export type ScenarioName = (typeof scenarioNames)[number];
 
-/** The default election timeout and tick length of etcd. */
-const etcdDefaultTiming = { electionTick: 10, tickMs: 100 };
-/**
- * The default election timeout divided into fewer, longer ticks. Timeouts can then interrupt any
- * leader, which exercises safety in few states. etcd refuses such timers, and they can livelock.
- */
-const coarseTiming = { electionTick: 2, tickMs: 500 };
-
-/**
- * The term, timing and cluster size of the etcd 3.1.4 incident.
- */
-const incidentSettings = {
-  term: 151,
-  electionTick: 5,
-  tickMs: 300,
-  members: 3,
-  oneEntryPerAppend: false,
-};
-
-const everyMember = [1, 2, 3, 4, 5, 6, 7];
-
-/** Defines the scenario of a built-in initial state, with the incident's settings as defaults. */
-const defineScenario = (
-  name: ScenarioName,
-  fields: Pick<Scenario, "description" | "budgets" | "targets"> & Partial<Scenario>,
-): Scenario => ({ ...incidentSettings, name, start: name, ...fields });
-
-export const builtInScenarios: readonly Scenario[] = [
-  defineScenario("rejoin", {
-    description:
-      "A follower (mn-1) has just rebooted and rejoins with a stale log and a higher term (etcd#9464).",
-    budgets: zeroFaultBudgets,
-    targets: everyMember,
-  }),
-  defineScenario("rejoin-2-behind", {
-    description:
-      "As in rejoin, but to keep the search small, the follower is only 2 entries behind.",
-    budgets: zeroFaultBudgets,
-    targets: everyMember,
-  }),
-  defineScenario("rejoin-far-behind", {
-    description:
-      "As in rejoin, but mn-1 needs a snapshot, because the others have compacted the entries that it lacks.",
-    budgets: zeroFaultBudgets,
-    targets: everyMember,
-  }),
-  defineScenario("partition", {
-    description:
-      "A healthy cluster in which mn-1 may be partitioned, campaign, crash, restart and rejoin.",
-    budgets: {
-      ...zeroFaultBudgets,
-      crashes: 1,
-      restarts: 1,
-      partitions: 1,
-      heals: 1,
-      soloCampaigns: 1,
-    },
-    targets: [2],
-  }),
-  defineScenario("leader-crash", {
-    ...etcdDefaultTiming,
-    description: "A healthy cluster whose leader may crash and restart.",
-    budgets: { ...zeroFaultBudgets, crashes: 1, restarts: 1, proposals: 1 },
-    targets: [3],
-  }),
-  defineScenario("leader-down", {
-    ...etcdDefaultTiming,
-    description: "The leader has crashed just after a heartbeat, and stays down.",
-    budgets: zeroFaultBudgets,
-    targets: everyMember,
-  }),
-  defineScenario("leader-stalls", {
-    ...etcdDefaultTiming,
-    description:
-      "A healthy cluster whose leader may stand still once, as etcd does while its disk stalls.",
-    properties: ["safety", "ElectionRounds:0"],
-    budgets: { ...zeroFaultBudgets, partitions: 1 },
-    pauseTicks: 5,
-    targets: [3],
-  }),
-  defineScenario("bootstrap", {
-    description:
-      "A new cluster with empty logs and no leader, in which any one member may crash and restart.",
-    term: 0,
-    ...coarseTiming,
-    properties: ["safety"],
-    budgets: { ...zeroFaultBudgets, crashes: 1, restarts: 1 },
-    targets: everyMember,
-  }),
-  defineScenario("figure-8", {
-    description:
-      "Raft's Figure 8 (c): a new leader has an uncommitted entry of an older term, and another member has a conflicting entry with a higher term.",
-    term: 4,
-    ...coarseTiming,
-    properties: ["safety"],
-    budgets: { ...zeroFaultBudgets, proposals: 1 },
-    targets: everyMember,
-    oneEntryPerAppend: true,
-  }),
-  defineScenario("replace-member", {
-    description: "mn-1 is replaced by mn-3, which may never start, while any one member may fail.",
-    members: 4,
-    electionTick: 3,
-    budgets: { ...zeroFaultBudgets, crashes: 1 },
-    targets: everyMember,
-    steps: ["learner", "promote", "remove"],
-  }),
-  defineScenario("replace-dead-member", {
-    description: "mn-1 is permanently down and is replaced by mn-3, which may never start.",
-    members: 4,
-    electionTick: 3,
-    budgets: zeroFaultBudgets,
-    targets: everyMember,
-    steps: ["learner", "promote", "remove"],
-  }),
-  defineScenario("competing-changes", {
-    description:
-      "The network is split in two. On one side, the old leader mn-0 has appended the removal of mn-1. On the other, sn-2 has just been elected. A leader may be asked for one more change.",
-    members: 4,
-    term: 2,
-    ...coarseTiming,
-    properties: ["safety"],
-    budgets: { ...zeroFaultBudgets, reconfigurations: 1 },
-    targets: everyMember,
-    broken: cartesianProduct([1, 4], [2, 3]).map(([from, to]) => ({
-      from: asNodeId(from),
-      to: asNodeId(to),
-      oneWay: false,
-    })),
-  }),
-  defineScenario("reads", {
-    description:
-      "Clients read while any one member may time out. Initially, only the leader knows that the last write is committed.",
-    budgets: { ...zeroFaultBudgets, reads: 2, readRetries: 1, expiries: 1 },
-    targets: everyMember,
-    defaultNetwork: "async",
-    properties: ["LinearizableReads"],
-  }),
-  defineScenario("power-loss", {
-    description:
-      "A healthy cluster that gets a write, while its leader or the follower mn-1 may lose power and restart. It needs a variant with +parallel-fsync, +no-fsync or storage.",
-    term: 1,
-    electionTick: 3,
-    properties: ["safety"],
-    budgets: { ...zeroFaultBudgets, restarts: 1, proposals: 1, powerLosses: 1 },
-    targets: [2, 3],
-  }),
-];
-
-/**
- * Returns the built-in scenario whose name no file or trace may give to another. The names that are newer
- * than 1.1.0 are not reserved, because existing files may have them.
- */
-export const findReservedScenario = (name: string): Scenario | undefined =>
-  ["leader-down", "leader-stalls", "rejoin-2-behind"].includes(name)
-    ? undefined
-    : builtInScenarios.find((scenario) => scenario.name === name);
-
 const incidentMembers: readonly MemberIdentity[] = [
   { node: asNodeId(1), name: "mn-0", id: "4bc7141c11bf71da" },
   { node: asNodeId(2), name: "mn-1", id: "8296553e8d2c027d" },
@@ -353,149 +195,7 @@ export const resolveMemberRules = (
 /** The initial state of a member as plain data. Its position in the list determines its number. */
 export type MemberSpec = Omit<InitialMemberSpec, "name">;
 
-/**
- * The last log indexes in the etcd 3.1.4 incident. `staleIndex` is that of the rejoining member
- * mn-1, and `freshIndex` is that of the other members.
- */
-export const staleIndex = 2602517;
-const freshIndex = 2603551;
-
-/** The initial leader is the third member, as in the etcd 3.1.4 incident, or the first of two. */
-const selectLeader = (members: number): NodeId => asNodeId(members === 2 ? 1 : 3);
-
-/** Returns the fault targets in a cluster of this size. A target that is the leader remains so. */
-export const resizeTargets = (targets: readonly number[], members: number): readonly number[] =>
-  [...new Set(targets.map((id) => (id === 3 ? selectLeader(members) : id)))].filter(
-    (id) => id <= members,
-  );
-
-const rejoinerId = asNodeId(2);
-
-type ClusterMembers = Pick<ClusterSettings, "members">;
-
-/** A built-in initial state, and the parameters for which it is defined. */
-interface InitialStateDefinition {
-  readonly member: (id: NodeId, term: number, settings: ClusterMembers) => MemberSpec;
-  /** The smallest cluster in which this state can arise. */
-  readonly minMembers: number;
-  /** The lowest allowed initial term, or null if the user cannot choose it. */
-  readonly minTerm: number | null;
-}
-
-const defaultLimits = { minMembers: 2, minTerm: 1 };
-
-export const initialStatesByScenario: Readonly<Record<ScenarioName, InitialStateDefinition>> = {
-  rejoin: {
-    ...defaultLimits,
-    member: (id, term, rules) => rejoinMember(id, term, rules, staleIndex),
-  },
-  "rejoin-2-behind": {
-    ...defaultLimits,
-    member: (id, term, rules) => rejoinMember(id, term, rules, staleIndex, freshIndex - 2),
-  },
-  // Of two members, the leader cannot commit, and thus compact, entries that the other lacks.
-  "rejoin-far-behind": {
-    ...defaultLimits,
-    minMembers: 3,
-    member: (id, term, rules) => rejoinMember(id, term, rules, freshIndex),
-  },
-  partition: { ...defaultLimits, member: healthyMember },
-  "leader-crash": { ...defaultLimits, member: healthyMember },
-  "leader-down": {
-    ...defaultLimits,
-    member: (id, term, { members }) => {
-      const healthy = describeHealthyMember(selectLeader(members.length), term, 20, id);
-      if (healthy.role !== "leader") return healthy;
-      return { ...healthy, condition: "down", role: "follower", lead: noNode };
-    },
-  },
-  "leader-stalls": { ...defaultLimits, member: healthyMember },
-  "power-loss": {
-    ...defaultLimits,
-    member: (id, term, { members }) =>
-      describeHealthyMember(selectLeader(members.length), term, 1, id),
-  },
-  reads: {
-    ...defaultLimits,
-    member: (id, term, rules) => {
-      const healthy = healthyMember(id, term, rules);
-      return healthy.role === "leader" ? healthy : { ...healthy, commit: freshIndex - 1 };
-    },
-  },
-  bootstrap: { ...defaultLimits, minTerm: null, member: (_id, term) => ({ ...emptyMember, term }) },
-  // Two leaders with conflicting logs need a third member to elect them.
-  "figure-8": {
-    minMembers: 3,
-    minTerm: null,
-    member: (id, _term, settings) => memberOfFigure8(id, settings),
-  },
-  "replace-member": {
-    ...defaultLimits,
-    member: (id, term, settings) => replacementMember(id, term, settings, "up"),
-  },
-  // The size includes the new member. With a size below 4, the initial voters would have no quorum
-  // without the dead member.
-  "replace-dead-member": {
-    minMembers: 4,
-    minTerm: 1,
-    member: (id, term, settings) => replacementMember(id, term, settings, "down"),
-  },
-  "competing-changes": { minMembers: 4, minTerm: null, member: memberOfCompetingChanges },
-};
-
-function healthyMember(id: NodeId, term: number, { members }: ClusterMembers): MemberSpec {
-  const leader = selectLeader(members.length);
-  return { ...describeHealthyMember(leader, term, freshIndex, id), compacted: staleIndex };
-}
-
-/**
- * Describes a member of the rejoin scenario. The rejoining member has campaigned alone and has just
- * restarted, with a log that ends at `last`. The others have compacted their logs up to `compacted`.
- */
-function rejoinMember(
-  id: NodeId,
-  term: number,
-  settings: ClusterMembers,
-  compacted: number,
-  last = staleIndex,
-): MemberSpec {
-  const healthy = healthyMember(id, term, settings);
-  // Of two members, the leader cannot have committed what the other lacks.
-  const commit = settings.members.length === 2 ? last : freshIndex;
-  if (id !== rejoinerId) return { ...healthy, commit, compacted };
-  const log = [{ term, last }];
-  return { ...healthy, condition: "restarted", term: term + 1, vote: id, commit: last, log };
-}
-
-function replacementMember(
-  id: NodeId,
-  term: number,
-  settings: ClusterMembers,
-  oldCondition: "up" | "down",
-): MemberSpec {
-  const { old, leader, fresh } = assignReplacementRoles(settings);
-  if (id === fresh) return { ...emptyMember, condition: "down" };
-  return {
-    ...describeHealthyMember(leader, term, 1, id),
-    condition: id === old ? oldCondition : "up",
-  };
-}
-
-/** Describes a member of a healthy cluster. Its log ends at index `last` and is fully committed. */
-const describeHealthyMember = (
-  leader: NodeId,
-  term: number,
-  last: number,
-  id: NodeId,
-): MemberSpec => ({
-  condition: "up",
-  role: id === leader ? "leader" : "follower",
-  term,
-  vote: leader,
-  lead: leader,
-  commit: last,
-  log: [{ term, last }],
-});
+export type ClusterMembers = Pick<ClusterSettings, "members">;
 
 export const emptyMember: MemberSpec = {
   condition: "up",
@@ -508,51 +208,10 @@ export const emptyMember: MemberSpec = {
 };
 
 /**
- * Describes a member of Figure 8 (c) in the Raft paper, with S1 as the first member and S5 as the
- * last. S1 is the leader of term 4, and its entries have terms 1, 2 and 4. The entries of S5 have
- * terms 1 and 3. Every other member has a single entry with term 1.
- */
-function memberOfFigure8(id: NodeId, { members }: ClusterMembers): MemberSpec {
-  const [first = noNode] = members;
-  const follower: MemberSpec = {
-    ...emptyMember,
-    term: 4,
-    vote: first,
-    commit: 1,
-    log: [{ term: 1, last: 1 }],
-  };
-  if (id === first) {
-    const log = [...follower.log, { term: 2, last: 2 }, { term: 4, last: 3 }];
-    // It has just been elected, and probes every peer from the second entry.
-    const probe = { match: 0, next: 2, state: "probe", recentActive: true } as const;
-    const progress = members.slice(1).map((member) => ({ member, ...probe }));
-    return { ...follower, role: "leader", lead: id, log, progress };
-  }
-  if (id !== members.at(-1)) return follower;
-  return { ...follower, term: 3, vote: id, log: [...follower.log, { term: 3, last: 2 }] };
-}
-
-/**
- * Describes a member in the bug that Ongaro announced on raft-dev in July 2015. The first member
- * has appended a change in term 1. The third leads term 2, and has replicated nothing yet. Of four
- * voters, the two changes leave majorities that need not meet.
- */
-function memberOfCompetingChanges(id: NodeId): MemberSpec {
-  const leader = asNodeId(3);
-  const log = [{ term: 1, last: 1 }];
-  const follower: MemberSpec = { ...emptyMember, term: 2, vote: leader, commit: 1, log };
-  if (id === leader)
-    return { ...follower, role: "leader", lead: id, log: [...log, { term: 2, last: 2 }] };
-  if (id !== 1) return follower;
-  const change = { kind: "remove", member: asNodeId(2) } as const;
-  return { ...follower, term: 1, vote: id, log: [{ term: 1, last: 2, change }] };
-}
-
-/**
  * Selects the member to replace, the leader and the new member, which are the last three members in
  * that order. If there are only two members, the leader is the member to replace.
  */
-function assignReplacementRoles({
+export function assignReplacementRoles({
   members,
 }: ClusterMembers): Readonly<Record<"old" | "leader" | "fresh", NodeId>> {
   const [fresh = noNode, leader = noNode, old = leader] = members.toReversed();
@@ -619,3 +278,9 @@ export interface InitialProgressSpec {
   readonly state: "probe" | "replicate";
   readonly recentActive: boolean;
 }
+
+/** Returns the term of an entry in a member's initial log, or undefined if the log ends before `index`. */
+export const termInSpec = (
+  { log }: { readonly log: readonly { readonly term: number; readonly last: number }[] },
+  index: number,
+): number | undefined => (index === 0 ? 0 : log.find(({ last }) => last >= index)?.term);

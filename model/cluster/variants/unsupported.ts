@@ -8,11 +8,8 @@
  * The declaration travels in `rules.unsupported`, so that tasks and traces carry it without the module's code.
  */
 
-import {
-  scenarioHasMembershipChanges,
-  staleIndex,
-  type Scenario,
-} from "#model/cluster/scenarios/scenarios.ts";
+import { staleIndex } from "#model/cluster/scenarios/built-in-states.ts";
+import { scenarioHasMembershipChanges, type Scenario } from "#model/cluster/scenarios/scenarios.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { VersionRules } from "#model/raft/rules.ts";
 import type { RaftVariant } from "./variants.ts";

@@ -8,7 +8,7 @@ import { Limits } from "#checker/core/explore/limits.ts";
 import type { Finding } from "#checker/core/findings/finding.ts";
 import type { MethodKind, SearchStatistics } from "#checker/core/findings/search-statistics.ts";
 import * as recording from "#checker/variants/coverage/coverage.ts";
-import * as load from "#checker/variants/loading/load.ts";
+import * as registry from "#checker/variants/loading/registry.ts";
 import { defineChange, defineModule } from "#test/checker/check/support.ts";
 import { buildSearch, holds, unknown, vacuous, violated } from "#test/support/findings.ts";
 import { planFor, type AnyVariant } from "#test/support/plan.ts";
@@ -24,8 +24,8 @@ type Run = [MethodKind, bigint, ...Finding[]];
 /** Measures a module of three lines. The first changes a step, and the last reports a failed assertion. */
 async function measure(...runs: Run[]) {
   const meter = createMeter(defineModule());
-  vi.spyOn(load, "isModuleObject").mockReturnValue(false);
-  vi.spyOn(load, "listModuleStatements").mockReturnValue(
+  vi.spyOn(registry, "isModuleObject").mockReturnValue(false);
+  vi.spyOn(registry, "listModuleStatements").mockReturnValue(
     [1n, 2n, 4n].map((bit, i) => ({
       file: "mine.ts",
       line: i + 1,
@@ -126,7 +126,7 @@ test("a proof that has failed keeps its own reason", () => {
 
 test("a supervised proof is rejected for a line that it has not run, which is named once", async () => {
   const { setup, scope } = buildTask();
-  vi.spyOn(load, "listModuleStatements").mockReturnValue(
+  vi.spyOn(registry, "listModuleStatements").mockReturnValue(
     [1n, 2n].map((bit) => ({
       file: "mine.ts",
       line: 7,

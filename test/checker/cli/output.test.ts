@@ -14,13 +14,10 @@ import {
 } from "#checker/cli/output/layout.ts";
 import { minimalFiles } from "#checker/cli/output/minimal-files.ts";
 import { formatSplitTable, formatTerminalTable } from "#checker/cli/output/table.ts";
-import {
-  escapeControlCharacters,
-  highlightAnswer,
-  terminalColors,
-} from "#checker/cli/output/terminal.ts";
+import { highlightAnswer, terminalColors } from "#checker/cli/output/terminal.ts";
 import { buildModel } from "#checker/options/setup.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
+import { escapeControlCharacters } from "#traces/util/escape.ts";
 
 test.for([
   ["it ends", "It ends."],
@@ -49,9 +46,9 @@ test.for([
   [0x00, 0x08],
   [0x0b, 0x1f],
   [0x7f, 0x9f],
-  [0x200e, 0x200f],
-  [0x202a, 0x202e],
-  [0x2066, 0x2069],
+  [0x200b, 0x200f],
+  [0x2028, 0x202e],
+  [0x2066, 0x206f],
 ] as const)("the characters %i to %i are escaped, and their neighbors are not", ([first, last]) => {
   const isEscaped = (code: number) => escapeControlCharacters(String.fromCharCode(code)).length > 1;
   expect(range(first - 1, last + 2).filter(isEscaped)).toEqual(range(first, last + 1));

@@ -9,7 +9,7 @@ import { findDeclarationProblem } from "#checker/variants/declarations/declarati
 import { deliverToSelf, ignore, send, stepDown, update } from "#checker/variants/helpers.ts";
 import { lint } from "#checker/variants/lint/lint.ts";
 import { parseCode } from "#checker/variants/lint/syntax.ts";
-import { listModuleStatements } from "#checker/variants/loading/load.ts";
+import { listModuleStatements } from "#checker/variants/loading/registry.ts";
 import { listUncoveredFeatures } from "#model/cluster/features.ts";
 import { mapOwnNumbers } from "#model/cluster/keys/numbered-fields.ts";
 import { declaresNotices, listOwnInputs } from "#model/cluster/requests/own-inputs.ts";

@@ -1,6 +1,6 @@
 /** Checks the conditions that a command's output must satisfy for any input. */
 
-import { escapeControlCharacters } from "#checker/cli/output/terminal.ts";
+import { escapeControlCharacters } from "#traces/util/escape.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { htmlInjectionPayload } from "./mutate.ts";
 

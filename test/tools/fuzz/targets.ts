@@ -8,21 +8,21 @@ import { gzipSync } from "node:zlib";
 
 import fc from "fast-check";
 
-import { resolveVariant } from "#checker/options/setup.ts";
 import { createQuestion } from "#checker/check/question.ts";
+import { formatJunitReport } from "#checker/check/report/junit.ts";
 import { runIncident } from "#checker/cli/commands/incident-run.ts";
-import { formatCheckScreen } from "#checker/cli/output/check-screen.ts";
-import { traceExporters, verifyAndExportTrace } from "#checker/library/export-trace.ts";
 import { runReplayCommand } from "#checker/cli/commands/replay.ts";
 import { readTraceFile } from "#checker/cli/commands/trace-input.ts";
 import { validateFiles } from "#checker/cli/commands/validate-run.ts";
-import { escapeControlCharacters } from "#checker/cli/output/terminal.ts";
+import { formatCheckScreen } from "#checker/cli/output/check-screen.ts";
+import { traceExporters, verifyAndExportTrace } from "#checker/library/export-trace.ts";
 import { readScenarioFile } from "#checker/options/scenario-files.ts";
+import { resolveVariant } from "#checker/options/setup.ts";
 import { readVariantFile } from "#checker/options/variant-files.ts";
 import type { SeededRandom } from "#test/support/random-walks.ts";
-import { formatJunitReport } from "#checker/check/report/junit.ts";
-import { findCliOutcomeProblem, captureCommandOutcome } from "./oracle.ts";
+import { escapeControlCharacters } from "#traces/util/escape.ts";
 import { mutateBytes, mutateJson, pickRandomElement, injectionStrings } from "./mutate.ts";
+import { findCliOutcomeProblem, captureCommandOutcome } from "./oracle.ts";
 import * as seeds from "./seeds.ts";
 
 /**

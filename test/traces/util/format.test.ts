@@ -1,6 +1,6 @@
 import { expect, test } from "vitest";
 
-import { escapeUntrustedText, toPlainLine } from "#traces/util/format.ts";
+import { escapeUntrustedText, toPlainLine } from "#traces/util/escape.ts";
 
 test("an invisible character beyond U+FFFF is escaped with both of its surrogates", () => {
   expect(escapeUntrustedText("a\u{e0041}\u001b")).toBe(String.raw`a\udb40\udc41\u001b`);

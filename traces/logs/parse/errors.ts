@@ -1,6 +1,6 @@
 /** The errors for input that cannot be read as the logs of one cluster. */
 
-import { toPlainLine } from "#traces/util/format.ts";
+import { toPlainLine } from "#traces/util/escape.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 
 export const collectingAdvice =

@@ -30,12 +30,9 @@
  *   reads an old commit index, so a restart may forget it.
  */
 
+import { listVotes } from "#checker/core/properties/invariants.ts";
 import * as invariants from "#checker/core/properties/invariants.ts";
-import {
-  findFirstLogConflict,
-  findMissingEntry,
-  listVotes,
-} from "#checker/core/properties/invariants.ts";
+import { findFirstLogConflict, findMissingEntry } from "#checker/core/properties/log-comparison.ts";
 import {
   hasFalseAcknowledgment,
   mayStartInconsistent,

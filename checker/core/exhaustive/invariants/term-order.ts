@@ -17,15 +17,16 @@
  * so no other entry is ever committed in its place (StateMachineSafety).
  */
 
+import type { ClusterSearchResult } from "#checker/core/exhaustive/incompleteness.ts";
+import { History } from "#checker/core/properties/history.ts";
+import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
+import * as invariants from "#checker/core/properties/invariants.ts";
+import { findMissingEntry } from "#checker/core/properties/log-comparison.ts";
 import type { Member } from "#model/cluster/member.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
 import { memoizeByObject } from "#model/memoize.ts";
 import { lastIndex, lastTerm } from "#model/raft/log.ts";
 import type { NodeState } from "#model/raft/node.ts";
-import type { ClusterSearchResult } from "#checker/core/exhaustive/incompleteness.ts";
-import { History } from "#checker/core/properties/history.ts";
-import * as invariants from "#checker/core/properties/invariants.ts";
-import { findMissingEntry, type ClusterInvariant } from "#checker/core/properties/invariants.ts";
 import * as rules from "./step-rules.ts";
 
 export const followFromTermOrder: readonly ClusterInvariant[] = [

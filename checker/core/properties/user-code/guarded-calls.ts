@@ -8,7 +8,7 @@
  * numbers, and must give the same answer and leave the file's variables unchanged.
  */
 
-import { toPlainLine } from "#traces/util/format.ts";
+import { toPlainLine } from "#traces/util/escape.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import {
   runWithoutClocksOrRandomness,

@@ -8,7 +8,7 @@
  * Both must give the same answer for every field, which lazy-view.test.ts checks.
  */
 
-import { lastEntryIndexOfLog } from "#checker/core/properties/invariants.ts";
+import { lastEntryIndexOfLog } from "#checker/core/properties/log-comparison.ts";
 import type { Member } from "#model/cluster/member.ts";
 import { memoizeByObject } from "#model/memoize.ts";
 import type { NodeState, VariantModuleState } from "#model/raft/node.ts";

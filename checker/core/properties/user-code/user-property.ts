@@ -18,7 +18,7 @@ import {
 import type { Member } from "#model/cluster/member.ts";
 import type { ClusterState, ClusterTransitionSystem } from "#model/cluster/system.ts";
 import { memoizeByObject } from "#model/memoize.ts";
-import { toPlainLine } from "#traces/util/format.ts";
+import { toPlainLine } from "#traces/util/escape.ts";
 import { GuardedCalls, type PropertySource } from "./guarded-calls.ts";
 import {
   combineViews,

@@ -11,7 +11,7 @@ import { resolveModelOptions } from "#checker/options/setup.ts";
 import { loadVariantSteps } from "#checker/variants/loading/load.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import { startPath } from "#model/cluster/path.ts";
-import { builtInScenarios } from "#model/cluster/scenarios/scenarios.ts";
+import { builtInScenarios } from "#model/cluster/scenarios/catalog.ts";
 import { findModule } from "#model/cluster/variants/variant-modules.ts";
 import { lastIndex } from "#model/raft/log.ts";
 import { ask, searchPart, worstOf } from "#test/checker/check/support.ts";

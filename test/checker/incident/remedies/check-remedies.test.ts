@@ -7,7 +7,7 @@ import type { Result } from "#checker/check/result.ts";
 import * as running from "#checker/check/run-plan.ts";
 import { checkRemedies } from "#checker/incident/remedies/check-remedies.ts";
 import type { Remedy } from "#checker/incident/types.ts";
-import { builtInScenarios } from "#model/cluster/scenarios/scenarios.ts";
+import { builtInScenarios } from "#model/cluster/scenarios/catalog.ts";
 import { getVariantByName } from "#test/checker/incident/helpers.ts";
 
 const variant = getVariantByName("etcd-3.4");

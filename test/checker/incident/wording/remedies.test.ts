@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import type { Result, Verdict } from "#checker/check/result.ts";
 import { judgeIncident } from "#checker/incident/incident.ts";
 import { describeRemedies } from "#checker/incident/wording/remedies.ts";
-import { builtInScenarios } from "#model/cluster/scenarios/scenarios.ts";
+import { builtInScenarios } from "#model/cluster/scenarios/catalog.ts";
 import { explainLogs, getVariantByName } from "#test/checker/incident/helpers.ts";
 import { bootstrap, writeLogs } from "#test/checker/incident/script.ts";
 
