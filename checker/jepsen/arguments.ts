@@ -5,7 +5,7 @@
  */
 
 import type { ClientOperation, DataTypeName } from "./schema.ts";
-import { formatValueForError } from "#traces/format/schema-errors.ts";
+import { formatValueForError } from "#traces/util/format-value.ts";
 import { ClientHistoryError, formatEdnValue, type EdnValue } from "./edn.ts";
 import { functionsByDataType, isPair, isRead, type Layout } from "./layout.ts";
 import type { ClientEvent } from "./validate-event.ts";

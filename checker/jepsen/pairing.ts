@@ -8,7 +8,7 @@
  */
 
 import type { ClientOperation } from "./schema.ts";
-import { formatValueForError } from "#traces/format/schema-errors.ts";
+import { formatValueForError } from "#traces/util/format-value.ts";
 import { readArguments } from "./arguments.ts";
 import { ClientHistoryError, formatEdnValue } from "./edn.ts";
 import { isRead, type Layout } from "./layout.ts";

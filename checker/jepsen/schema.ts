@@ -12,12 +12,12 @@ import {
   stringEnum,
   type InferReadonly,
 } from "#traces/format/shared-types.ts";
+import { dataTypeNames } from "./data-type-names.ts";
 
 /** A key or value in EDN, such as `3`, `"a"` or `nil`. Equal values have equal texts. */
 const valueSchema = Type.String();
 const nullableValueSchema = Type.Union([valueSchema, Type.Null()]);
 
-export const dataTypeNames = ["register", "versioned-register", "kv"] as const;
 export type DataTypeName = (typeof dataTypeNames)[number];
 
 const clientOperationSchema = strictObject({

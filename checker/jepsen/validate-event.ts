@@ -4,7 +4,7 @@
  */
 
 import type { ClientOperation } from "./schema.ts";
-import { formatValueForError } from "#traces/format/schema-errors.ts";
+import { formatValueForError } from "#traces/util/format-value.ts";
 import type { RawClientEvent } from "./client-events.ts";
 import { ClientHistoryError, formatEdnValue, type EdnValue } from "./edn.ts";
 

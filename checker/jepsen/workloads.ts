@@ -7,7 +7,7 @@
  */
 
 import type { ClientOperation } from "./schema.ts";
-import { formatValueForError } from "#traces/format/schema-errors.ts";
+import { formatValueForError } from "#traces/util/format-value.ts";
 import { ClientHistoryError } from "./edn.ts";
 import { functionsByDataType, isRead } from "./layout.ts";
 import { isClient, type ClientEvent } from "./validate-event.ts";

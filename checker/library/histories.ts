@@ -10,7 +10,8 @@ import {
 } from "#checker/options/schema.ts";
 import type { IncidentReport } from "#checker/incident/schema.ts";
 import type { MemberAlias } from "#traces/logs/history/history.ts";
-import { dataTypeNames, type LinearizabilityReport } from "#checker/jepsen/schema.ts";
+import type { LinearizabilityReport } from "#checker/jepsen/schema.ts";
+import { dataTypeNames } from "#checker/jepsen/data-type-names.ts";
 import { classifyFiles, isSkippedFile, readClientHistory } from "#checker/jepsen/client-files.ts";
 import type { HistoryReadingOptions } from "#checker/jepsen/client-history.ts";
 import { checkLinearizability } from "#checker/jepsen/linearizability.ts";

@@ -15,7 +15,8 @@ import type { SingleChange } from "#model/raft/node.ts";
 import { formatJsonPathSegment } from "#traces/util/json-diff.ts";
 import type { Trace } from "./documents.ts";
 import { numberMembers } from "./member-names.ts";
-import { formatAlternatives, formatValueForError } from "./schema-errors.ts";
+import { formatAlternatives } from "./schema-errors.ts";
+import { formatValueForError } from "#traces/util/format-value.ts";
 
 /**
  * Returns an error message if a trace's initial cluster is inconsistent, or null otherwise. The

@@ -5,7 +5,7 @@ import { printParseErrorCode, visit, type JSONVisitor } from "jsonc-parser";
 
 import { inputLimits } from "#traces/util/input-limits.ts";
 import { err, type Result } from "#traces/util/result.ts";
-import { formatValueForError } from "./schema-errors.ts";
+import { formatValueForError } from "#traces/util/format-value.ts";
 import { stripLeadingDot, formatJsonPathSegment } from "#traces/util/json-diff.ts";
 
 const maxDepth = inputLimits.depth;

@@ -11,6 +11,7 @@ import { Ajv2020, type ErrorObject, type ValidateFunction } from "ajv/dist/2020.
 import { memoize } from "es-toolkit";
 
 import { formatCountWithNoun, truncate } from "#traces/util/format.ts";
+import { formatValueForError } from "#traces/util/format-value.ts";
 import { formatJsonPathSegment, stripLeadingDot } from "#traces/util/json-diff.ts";
 import { suggestSimilarNames } from "#traces/util/suggest.ts";
 
@@ -114,16 +115,3 @@ function formatPointer(
 }
 
 const quote = (name: unknown): string => formatValueForError(String(name));
-
-/**
- * Formats a value for an error message. Scalars are printed as JSON and truncated if they are long.
- * For arrays, objects, functions and symbols, only the type is printed.
- */
-export function formatValueForError(value: unknown): string {
-  if (value === undefined) return "undefined";
-  if (Array.isArray(value)) return value.length === 0 ? "an empty array" : "an array";
-  if (typeof value === "object" && value !== null) return "an object";
-  if (typeof value === "function" || typeof value === "symbol") return `a ${typeof value}`;
-  if (typeof value === "bigint") return truncate(`${value}n`, 80);
-  return truncate(typeof value === "number" ? String(value) : JSON.stringify(value), 80);
-}

@@ -6,6 +6,8 @@
 
 import Type, { type Static, type TProperties, type TSchema } from "typebox";
 
+import { getSchemaFileName } from "./schema-file-name.ts";
+
 /** The deeply readonly type of the values that a schema accepts. */
 export type InferReadonly<Schema extends TSchema> = DeepReadonly<Static<Schema>>;
 
@@ -52,10 +54,6 @@ export const createDocumentSchema = <
       ...noAdditionalProperties,
     },
   );
-
-/** Returns the name of a format's file in traces/schema. Users' files refer to these names. */
-export const getSchemaFileName = (format: string): string =>
-  format === "quorate-scenario" ? "scenario-file.json" : `${format.replace("quorate-", "")}.json`;
 
 /** Lets a hand-written file omit `format` and `version`. Parsing adds them, so the type keeps them. */
 export const withOptionalHeader = <Schema extends { required: readonly string[] }>(

@@ -6,8 +6,8 @@ import type { MemberState } from "#checker/adapters/run/member-state.ts";
 import type { Message } from "#checker/adapters/run/network.ts";
 import type { Observation, RecoveryRecord, Run } from "#checker/adapters/run/run.ts";
 import type { Step } from "#checker/adapters/run/schedule.ts";
-import { formatValueForError } from "#traces/format/schema-errors.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
+import { formatValueForError } from "#traces/util/format-value.ts";
 import { groupToMap } from "#traces/util/group.ts";
 import type { Outcome, RunRecord, SavedRecovery, SavedState, SavedStep } from "./saved-run.ts";
 

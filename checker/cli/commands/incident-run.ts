@@ -22,7 +22,7 @@ import {
   traceNames,
 } from "#checker/incident/report/traces.ts";
 import type { Incident } from "#checker/incident/types.ts";
-import { exitCodes } from "#checker/check/decide-answer.ts";
+import { exitCodes } from "#checker/cli/exit-codes.ts";
 import { serializeQuorateDocument } from "#traces/format/write.ts";
 import type { LogHistory } from "#traces/logs/history/history.ts";
 import type { LogSource } from "#traces/logs/files/sources.ts";

@@ -15,7 +15,7 @@ import { renderTestPage } from "#checker/adapters/report/page.tsx";
 import type { TestReport } from "#checker/adapters/report/schema.ts";
 import { removableNames } from "#checker/adapters/search/profile.ts";
 import { searchAdapter, type SearchOptions } from "#checker/adapters/search/search.ts";
-import { exitCodes } from "#checker/check/decide-answer.ts";
+import { exitCodes } from "#checker/cli/exit-codes.ts";
 import { countCores } from "#checker/check/executors/cores.ts";
 import { runInterruptibly } from "#checker/cli/interrupt.ts";
 import { formatTestScreen } from "#checker/cli/output/test-screen.ts";

@@ -3,47 +3,14 @@
  * by their content:
  *
  *     history.edn    a client history, whose linearizability is checked (validate-histories.ts)
- *     n1/etcd.log    a log of etcd, whose invariants are checked
+ *     n1/etcd.log    a log of etcd, whose invariants are checked (validate-logs.ts)
  *     latency.png    neither, and is skipped with a note
  */
 
-import { formatValidationReport } from "#checker/cli/output/validation-report.ts";
-import { isUnreadByInvariants } from "#checker/incident/invariants/unread-lines.ts";
-import { canBeValidated, validateLogs } from "#checker/incident/invariants/validate.ts";
 import { classifyFiles, type ClassifiedFile } from "#checker/jepsen/client-files.ts";
-import { exitCodes } from "#checker/check/decide-answer.ts";
-import type { LogValidationReport } from "#traces/logs/validation-report.ts";
-import { serializeQuorateDocument } from "#traces/format/write.ts";
-import type { LogHistory } from "#traces/logs/history/history.ts";
-import { NoLogError } from "#traces/logs/parse/errors.ts";
-import { parseMemberAlias } from "#traces/logs/parse/member-names.ts";
-import { readLogs, startTimeout } from "#traces/logs/parse/read-logs.ts";
-import { hideLocalPaths } from "#traces/util/files.ts";
-import { unwrapOrThrowUsageError, UsageError } from "#traces/util/usage-error.ts";
-import { runReplayCommand, selectWorstCode } from "./replay.ts";
-import { listSkipNotes, validateClientHistories } from "./validate-histories.ts";
-
-export interface ValidateLogsCommandOptions {
-  /** The names that the user gave to members, each as NAME=ID. */
-  readonly member: readonly string[];
-  readonly maxSeconds?: number;
-  readonly format: "text" | "json";
-}
-
-interface SortedFiles {
-  /** What was read from the files that are no histories. It is an error if none is a log. */
-  readonly logs: LogHistory | NoLogError;
-  /** The histories, and the files without a line that can be validated. */
-  readonly nonLogs: readonly ClassifiedFile[];
-  readonly hasLogs: boolean;
-  readonly hasHistories: boolean;
-}
-
-const exitCodeOf = {
-  consistent: exitCodes.pass,
-  violated: exitCodes.fail,
-  unknown: exitCodes.unknown,
-} as const;
+import { startTimeout } from "#traces/util/timeout.ts";
+import { validateClientHistories } from "./validate-histories.ts";
+import type { ValidateLogsCommandOptions } from "./validate-logs.ts";
 
 /**
  * Checks all logs and histories among the files, and prints the reports.
@@ -59,105 +26,15 @@ export async function validateFiles(
   givenFlags: readonly string[] = [],
 ): Promise<number> {
   const files = await classifyFiles(paths, startTimeout(options.maxSeconds));
-  if (isRequestToReplay(files, givenFlags))
-    return selectWorstCode(files.map(({ name }) => runReplayCommand(name, out)));
+  if (isOnlyAboutHistories(files, givenFlags)) return validateClientHistories(files, options, out);
 
-  const sorted = await sortFiles(files, options);
-  rejectUnsupportedFiles(sorted);
-  rejectIdleOptions(givenFlags, sorted);
-  const { nonLogs, hasLogs, hasHistories } = sorted;
-  if (hasHistories && !hasLogs) return validateClientHistories(nonLogs, options, out);
-
-  const report = validateLogFiles(sorted);
-  const shareable = hideLocalPaths(
-    report,
-    files.map(({ name }) => name),
-  );
-  if (!hasHistories) {
-    const isText = options.format === "text";
-    out(isText ? formatValidationReport(shareable) : serializeQuorateDocument(shareable).trimEnd());
-    return exitCodeOf[report.verdict];
-  }
-  // As JSON, the report on the logs becomes a part of that on the histories.
-  if (options.format === "text") out(`${formatValidationReport(shareable)}\n`);
-  const ofHistories = await validateClientHistories(nonLogs, options, out, shareable);
-  return selectWorstCode([exitCodeOf[report.verdict], ofHistories]);
+  // Loading the model and the parser of logs takes longer than checking most histories.
+  const { validateMixedFiles } = await import("./validate-logs.ts");
+  return validateMixedFiles(files, options, out, givenFlags);
 }
 
-const flagsOfReplay = ["--quiet", "--max-seconds", "--max-memory"];
-
-/** Someone who asks to validate traces means `replay`, unless an option is one that only `validate` has. */
-function isRequestToReplay(files: readonly ClassifiedFile[], flags: readonly string[]): boolean {
-  const areTraces = files.length > 0 && files.every(({ isTrace }) => isTrace);
-  return areTraces && flags.every((flag) => flagsOfReplay.includes(flag));
-}
-
-/** A history shows in a file's first lines, but only reading the rest shows which of the others are logs. */
-async function sortFiles(
-  files: readonly ClassifiedFile[],
-  options: ValidateLogsCommandOptions,
-): Promise<SortedFiles> {
-  const members = options.member.map((text) => unwrapOrThrowUsageError(parseMemberAlias(text)));
-  const possibleLogs = files.filter(({ isHistory, isByproduct }) => !isHistory && !isByproduct);
-  const reading = { members, maxSeconds: options.maxSeconds, isUnread: isUnreadByInvariants };
-  const logs = await readLogs(possibleLogs, reading).catch((error: unknown) => {
-    if (error instanceof NoLogError) return error;
-    throw error;
-  });
-  const sources = logs instanceof NoLogError || !canBeValidated(logs) ? [] : logs.sources;
-  return {
-    logs,
-    nonLogs: files.filter(({ name }) => !sources.some(({ file }) => file === name)),
-    hasLogs: sources.length > 0,
-    hasHistories: files.some(({ isHistory }) => isHistory),
-  };
-}
-
-/** Such a file is only skipped if it was found in a directory, beside something that can be checked. */
-function rejectUnsupportedFiles({ nonLogs, hasLogs, hasHistories }: SortedFiles): void {
-  const hasNothingElse = !hasLogs && !hasHistories;
-  for (const { name, otherFormat, isNamed } of nonLogs)
-    if (otherFormat !== undefined && (isNamed || hasNothingElse))
-      throw new UsageError(
-        `${name}: ${otherFormat} cannot be checked. Expected a log of etcd or a Jepsen history.`,
-      );
-}
-
-const flagsOfHistories = [
-  "--data-type",
-  "--independent",
-  "--no-independent",
-  "--initial-value",
-  "--out",
-  "--max-states",
-];
-
-function rejectIdleOptions(
-  givenFlags: readonly string[],
-  { hasLogs, hasHistories }: SortedFiles,
-): void {
-  for (const flag of givenFlags) {
-    if (!hasHistories && flagsOfHistories.includes(flag))
-      throw new UsageError(
-        `${flag} applies to a client history, not to etcd's logs. "quorate incident" finds their traces.`,
-      );
-    if (hasHistories && !hasLogs && flag === "--member")
-      throw new UsageError(`${flag} applies to etcd's logs, not to a client history.`);
-  }
-}
-
-/** @throws UsageError if no log could be read. */
-function validateLogFiles({ logs, nonLogs, hasHistories }: SortedFiles): LogValidationReport {
-  if (logs instanceof NoLogError) throw logs;
-  const startMs = Date.now();
-
-  // Jepsen saves its own log beside those of etcd, and the report on the histories names what was skipped.
-  const skipped = logs.skipped.filter(({ isDamaged }) => isDamaged || !hasHistories);
-  const validation = validateLogs({ ...logs, skipped });
-
-  const others = nonLogs.filter(({ name }) =>
-    skipped.some(({ file, mayBeLog }) => file === name && !mayBeLog),
-  );
-  const notes = [...validation.notes, ...listSkipNotes(others)];
-  return { ...validation, notes, run: { seconds: (Date.now() - startMs) / 1000 } };
+/** Tests whether no file can be a log or of an unsupported format, and no option is one for logs. */
+function isOnlyAboutHistories(files: readonly ClassifiedFile[], flags: readonly string[]): boolean {
+  const areHistories = files.every(({ isHistory, otherFormat }) => isHistory && !otherFormat);
+  return files.length > 0 && areHistories && !flags.includes("--member");
 }

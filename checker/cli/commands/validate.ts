@@ -6,7 +6,7 @@
 import { Option, type Command } from "commander";
 
 import { defaultMaxSeconds } from "#checker/check/executors/default-limits.ts";
-import { dataTypeNames } from "#checker/jepsen/schema.ts";
+import { dataTypeNames } from "#checker/jepsen/data-type-names.ts";
 import { parseDestination } from "#traces/save/destination.ts";
 import {
   addLogOptions,
@@ -15,7 +15,7 @@ import {
   createIntegerParser,
   type CommandContext,
 } from "./options.ts";
-import type { ValidateLogsCommandOptions } from "./validate-run.ts";
+import type { ValidateLogsCommandOptions } from "./validate-logs.ts";
 
 export function addValidateLogsCommand(
   program: Command,

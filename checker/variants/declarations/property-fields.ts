@@ -7,7 +7,7 @@ import {
 } from "#checker/core/properties/properties.ts";
 import type { UserProperty } from "#checker/core/properties/user-code/user-property.ts";
 import type { EvaluatedModule } from "#checker/variants/loading/evaluate.ts";
-import { formatValueForError } from "#traces/format/schema-errors.ts";
+import { formatValueForError } from "#traces/util/format-value.ts";
 
 type UncheckedProperty = { readonly [Field in keyof UserProperty]?: unknown };
 

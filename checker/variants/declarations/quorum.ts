@@ -22,7 +22,7 @@ import type { Member } from "#model/cluster/member.ts";
 import { noNode } from "#model/raft/ids.ts";
 import type { QuorumPurpose, QuorumRule } from "#model/raft/rules.ts";
 import { maxClusterSize } from "#traces/format/model-schema.ts";
-import { formatValueForError } from "#traces/format/schema-errors.ts";
+import { formatValueForError } from "#traces/util/format-value.ts";
 import { freeze } from "#traces/util/freeze.ts";
 
 type Query = Parameters<QuorumRule>[0];

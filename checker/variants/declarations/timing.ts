@@ -1,6 +1,6 @@
 /** Validates the bounds on clocks and messages that a module declares. */
 
-import { formatValueForError } from "#traces/format/schema-errors.ts";
+import { formatValueForError } from "#traces/util/format-value.ts";
 
 /** This is etcd's default election timeout. The samples need timeouts of twice the sum of both bounds. */
 const maxTicks = 10;

@@ -13,12 +13,12 @@ import type { Task } from "#checker/check/task.ts";
 import {
   assessCoverage,
   decideAnswer,
-  exitCodes,
   findCulprit,
   findFatalError,
   listCulprits,
   selectForEachProperty,
 } from "#checker/check/decide-answer.ts";
+import { exitCodes } from "#checker/cli/exit-codes.ts";
 import { decideOmission, decideVerdict, type SkipReason } from "#checker/check/decide-verdict.ts";
 import { isEndedBy, isEndedByFinding, policies, type Policy } from "#checker/check/policy.ts";
 import { toResults } from "#checker/check/to-results.ts";

@@ -8,7 +8,7 @@ import { spawnSync } from "node:child_process";
 import { median, sumBy, unzip } from "es-toolkit";
 
 import type { CheckReport } from "#checker/check/report/schema.ts";
-import { exitCodes } from "#checker/check/decide-answer.ts";
+import { exitCodes } from "#checker/cli/exit-codes.ts";
 import { startTable } from "./table.ts";
 import { formatUsage, usageReporter } from "./usage.ts";
 

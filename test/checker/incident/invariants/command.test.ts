@@ -8,10 +8,8 @@ import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 
 import { UsageError } from "#traces/util/usage-error.ts";
-import {
-  validateFiles,
-  type ValidateLogsCommandOptions,
-} from "#checker/cli/commands/validate-run.ts";
+import type { ValidateLogsCommandOptions } from "#checker/cli/commands/validate-logs.ts";
+import { validateFiles } from "#checker/cli/commands/validate-run.ts";
 import { parseDocument } from "#traces/format/read.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { findRecording } from "#test/checker/incident/helpers.ts";
