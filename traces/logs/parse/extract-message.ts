@@ -8,7 +8,7 @@
  * words. The wrappers are kept, because they tell when and where the line was logged (see origin.ts).
  */
 
-import { uniqBy } from "es-toolkit";
+import { isPlainObject, uniqBy } from "es-toolkit";
 
 import { parseRaftLine, type ParsedRaftLine } from "#traces/format/raft-lines.ts";
 import { toPlainText } from "#traces/logs/files/rows.ts";
@@ -124,8 +124,11 @@ function searchText(text: string, wrappers: LogMessageWrappers, depth: number): 
 /** Matches a message in logfmt that lost its end, or one in YAML, whose fields are on other lines. */
 const incompleteMessage = /\b(?:msg|message)="[^"]*$|^\s{0,40}(?:msg|message|textPayload): /;
 
-/** Matches what is left of an entry in JSON that lost its beginning or its end, or of zap's fields. */
-const jsonRemains = /"(?:msg|message|MESSAGE|log|level)"\s*:\s*"|\t\{"|[\w\]).]"\}\]?$/;
+/**
+ * Matches what is left of an entry in JSON that lost its beginning or its end, or of zap's fields. Its quotes
+ * are doubled if it is in a table that was not recognized.
+ */
+const jsonRemains = /"(?:msg|message|MESSAGE|log|level)"+\s*:\s*"|\t\{"|[\w\]).]"\}\]?$/;
 
 /**
  * The keys that usually hold the message. A log store's copy of the whole line comes first, since it may have
@@ -146,11 +149,16 @@ function searchValue(value: unknown, wrappers: LogMessageWrappers, depth: number
     return value.flatMap((child) => searchValue(child, wrappers, depth + 1));
 
   const inner = [...wrappers, fields];
-  if (key !== undefined) return searchValue(fields[key], inner, depth + 1);
+  if (key !== undefined)
+    return searchValue(fields[key], [...inner, ...listDetachedFields(fields)], depth + 1);
   // An export can have one message under several keys.
   const found = Object.values(fields).map((child) => searchValue(child, inner, depth + 1));
   return uniqBy(found, (messages) => messages.map(identifyMessage).join()).flat();
 }
+
+/** Datadog takes `msg` out of etcd's entry, and keeps the rest beside it, under `attributes`. */
+const listDetachedFields = ({ attributes }: StructuredLogFields): StructuredLogFields[] =>
+  isPlainObject(attributes) && "caller" in attributes ? [attributes] : [];
 
 const identifyMessage = (message: ExtractedLogMessage): string =>
   "text" in message ? message.text : message.kind;
@@ -197,10 +205,10 @@ const raftMessageStart = new RegExp(
 );
 
 /**
- * Matches what may follow a Raft message: a field, a table's border, a quote, or an escaped newline.
+ * Matches what may follow a Raft message: a field, a table's border or tab, a quote, or an escaped newline.
  * A `>` at the very end is where a pager has cut the line.
  */
-const suffixStart = /\s+[\w.-]+=\S|\s*\\?\||\s*["'`<;]|\s*>(?!$)|\\[nrt]/;
+const suffixStart = /\s+[\w.-]+=\S|\s*\\?\||\t|\s*["'`<;]|\s*>(?!$)|\\[nrt]/;
 
 function findRaftMessage(
   line: string,

@@ -12,11 +12,14 @@ import { describeSystemError, formatWithThousandsSeparators } from "#traces/util
 import { LineParser } from "./line-parser.ts";
 import type { RecordLimit } from "./record-limit.ts";
 import type { LogRecord, ParsedLogFile, ReadFailure } from "./record.ts";
+import { orderTiedLines } from "./tied-lines.ts";
 import { Unwrapper } from "./unwrap/unwrap.ts";
 
 /**
  * Parses files, and keeps as many records as the limit allows. A file that cannot be read to
  * its end keeps the records before that point.
+ *
+ * @throws UsageError if an export has lost the order of its lines.
  */
 export async function parseLogFiles(
   files: readonly StreamedLogFile[],
@@ -109,7 +112,8 @@ function finishFile(reading: FileReading, { maxRecords }: RecordLimit): ParsedLo
     warnings,
     ...statistics,
   };
-  return { records: hasStreams ? mergeStreams(records) : records, report, showsEtcd, readFailure };
+  const ordered = orderTiedLines(hasStreams ? mergeStreams(records) : records);
+  return { records: ordered, report, showsEtcd, readFailure };
 }
 
 /** Loki can give one member a stream for each level. Its own time of each line tells how they interleave. */

@@ -8,6 +8,21 @@ import type { LogRecord } from "./record.ts";
 
 /** Tests whether times mostly fall, and terms do not mostly rise. */
 export function isNewestFirst(records: readonly LogRecord[]): boolean {
+  // Lines that share a time in a log store can be in any order (tied-lines.ts), so each such group votes once.
+  const untied = records.filter(
+    (record, i) => i === 0 || readStoreMs(record) !== readStoreMs(records[i - 1]!),
+  );
+  const isSortedByStore = Math.abs(measureTrend(untied, readStoreMs)) > 1;
+  return isFalling(isSortedByStore ? untied : records);
+}
+
+/** Returns the time by which a log store would sort a line. Many keep only milliseconds. */
+export function readStoreMs({ outerTimestamp, timestamp }: LogRecord): number | undefined {
+  const time = outerTimestamp ?? timestamp;
+  return time === null ? undefined : Math.floor(time.ms);
+}
+
+function isFalling(records: readonly LogRecord[]): boolean {
   const timeTrend = measureTrend(records, ({ timestamp }) => timestamp?.ms);
   if (timeTrend >= 0) return false;
   const termTrend = measureTrend(records, ({ parsed }) => parsed && readOwnTerm(parsed));

@@ -8,10 +8,11 @@
  *     {"kubernetes":{"pod_name":"etcd-2"},"log":"a1 became leader at term 7"}
  */
 
-import { minBy } from "es-toolkit";
+import { minBy, trim } from "es-toolkit";
 
 import type { LogTimestamp } from "#traces/logs/history/history.ts";
 import { extractTimestamps, parseTimestampField } from "#traces/logs/history/timestamps.ts";
+import { listJsonObjects } from "./embedded-fields.ts";
 import type { LogMessageWrappers } from "./extract-message.ts";
 import { isGenericWord } from "./generic-words.ts";
 import type { RaftRecord } from "./record.ts";
@@ -122,18 +123,30 @@ function listOriginCandidates(
 ): { name: string; rank: number }[] {
   const candidates = [];
   for (const [key, value] of Object.entries(fields)) {
-    const path = `${parentPath}.${key}`;
-    if (typeof value === "object" && value !== null && depth < maxFieldDepth) {
-      for (const nested of listOriginCandidates(value as StructuredLogFields, path, depth + 1))
+    // Elasticsearch wraps each field's value in an array.
+    const path = Array.isArray(fields) ? parentPath : `${parentPath}.${key}`;
+    // A table has Loki's labels as JSON in one cell.
+    const content =
+      key === "labels" && typeof value === "string" ? listJsonObjects(value)[0]?.fields : value;
+    if (typeof content === "object" && content !== null && depth < maxFieldDepth) {
+      for (const nested of listOriginCandidates(content as StructuredLogFields, path, depth + 1))
         candidates.push(nested);
-    } else if (typeof value === "string") {
+    } else if (typeof content === "string") {
       const rank = originKeys.findIndex((pattern) => pattern.test(path));
-      // A value with a port is the address of a peer, and not the place where the line was logged.
-      const name = rank === -1 || /:\d+$/.test(value) ? null : inferMemberNameFromPath(value);
+      const name = rank === -1 ? null : parseOriginField(content);
       if (name !== null) candidates.push({ name, rank });
     }
   }
   return candidates;
+}
+
+function parseOriginField(value: string): string | null {
+  // Datadog's tables have quotes within these cells.
+  const text = trim(value, '"');
+  // A value with a port is the address of a peer, and not the place where the line was logged.
+  if (/:\d+$/.test(text)) return null;
+  // In a prefix, a single letter is a level or a tag. In such a field, it is a name.
+  return /^[a-z]$/i.test(text) ? text : inferMemberNameFromPath(text);
 }
 
 const maxPrefixLength = 1000;

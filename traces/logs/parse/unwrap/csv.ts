@@ -8,7 +8,7 @@
  */
 
 import { parse, type Options } from "csv-parse/sync";
-import { attempt } from "es-toolkit";
+import { attempt, trimEnd } from "es-toolkit";
 
 import type { Row } from "#traces/logs/files/rows.ts";
 import { inputLimits } from "#traces/util/input-limits.ts";
@@ -59,6 +59,24 @@ export function detectTable(sample: readonly string[]): TableLayout | null {
   }
   return null;
 }
+
+/**
+ * A spreadsheet that expects semicolons puts each row of a table with commas into one cell, and quotes that
+ * again when it saves. It splits a row only where a message has a semicolon:
+ *
+ *     time,message;
+ *     "09:00:01,""received signal";" shutting down"""
+ */
+export function isResavedTable(sample: readonly string[]): boolean {
+  const [header = "", ...rows] = sample;
+  const hasMarks = header.endsWith(";") || rows.some((row) => /^"[^"]*,"".*";*$/.test(row));
+  if (!hasMarks) return false;
+  const layout = detectTable(sample.map(restoreResavedRow));
+  return layout !== null && layout.columns !== null && layout.dialect.delimiter === ",";
+}
+
+export const restoreResavedRow = (text: string): string =>
+  trimEnd(parseRecord(text, { delimiter: ";" })?.join(";") ?? text, ";");
 
 function fitsMostRows(rows: readonly string[], dialect: Options, width: number): boolean {
   const records = [""];

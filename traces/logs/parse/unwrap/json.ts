@@ -150,7 +150,7 @@ class JsonDocument {
 
     // The strings in an inner array, such as a command's arguments, belong to the entry around them.
     const isLine = typeof value === "string" && stack.length === 1;
-    const isElement = Array.isArray(parent) && (isCollection || isLine);
+    const isElement = Array.isArray(parent) && (isCollection || isLine) && !isNamedValue(value);
     const owner: unknown = stack.at(-1)?.value;
     if (stack.length > 0 && (!isElement || hasField(owner, "msg"))) return;
     if (Array.isArray(parent)) parent.pop();
@@ -163,7 +163,10 @@ class JsonDocument {
 
   #toObject(entry: unknown, owner: unknown): object {
     if (isPlainObject(entry)) return entry;
-    if (!Array.isArray(entry) || !hasField(owner, "stream")) return { entry };
+    if (!Array.isArray(entry)) return { entry };
+    if (entry.every(isNamedValue))
+      return Object.fromEntries(entry.map(({ field, value }) => [field, value]));
+    if (!hasField(owner, "stream")) return { entry };
 
     // Loki has the pod beside a stream's entries: `{"stream": {"pod": …}, "values": [[time, line], …]}`.
     this.hasStreams = true;
@@ -171,6 +174,10 @@ class JsonDocument {
     return { labels: owner.stream, time, line };
   }
 }
+
+/** CloudWatch Logs Insights gives an entry as a list: `[{"field": "@message", "value": …}, …]`. */
+const isNamedValue = (value: unknown): value is { field: string; value: unknown } =>
+  hasField(value, "field") && typeof value.field === "string" && "value" in value;
 
 const partLength = 16_384;
 

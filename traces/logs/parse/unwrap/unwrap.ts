@@ -7,7 +7,7 @@
  */
 
 import type { Row } from "#traces/logs/files/rows.ts";
-import { detectTable, TableReader } from "./csv.ts";
+import { detectTable, isResavedTable, restoreResavedRow, TableReader } from "./csv.ts";
 import { JsonReader } from "./json.ts";
 import { PartialRecordJoiner } from "./partial-records.ts";
 import { ScreenRowJoiner } from "./screen-rows.ts";
@@ -22,6 +22,7 @@ export class Unwrapper implements LineSink {
   /** The rows that are held back until the reader is chosen. */
   readonly #sample: Row[] = [];
   #reader: TableReader | JsonReader | null = null;
+  #isResaved = false;
 
   constructor(
     onLine: (line: Line) => void,
@@ -37,7 +38,7 @@ export class Unwrapper implements LineSink {
 
   add(row: Row): void {
     if (this.#reader !== null) {
-      this.#reader.add(row);
+      this.#reader.add(this.#restore(row));
       return;
     }
     this.#sample.push(row);
@@ -50,13 +51,19 @@ export class Unwrapper implements LineSink {
   }
 
   #chooseReader(): LineSink {
-    const layout = detectTable(this.#sample.map(({ text }) => text));
+    this.#isResaved = isResavedTable(this.#sample.map(({ text }) => text));
+    const rows = this.#sample.splice(0).map((row) => this.#restore(row));
+    const layout = detectTable(rows.map(({ text }) => text));
     const reader =
       layout === null
         ? new JsonReader(this.#next, this.losses)
         : new TableReader(layout, this.#next, this.losses);
     this.#reader = reader;
-    for (const row of this.#sample.splice(0)) reader.add(row);
+    for (const row of rows) reader.add(row);
     return reader;
+  }
+
+  #restore(row: Row): Row {
+    return this.#isResaved ? { ...row, text: restoreResavedRow(row.text) } : row;
   }
 }
