@@ -1,15 +1,10 @@
 /** Parses the three notations of a Jepsen history into events: EDN, JSON and the text log. */
 
 import { stripColors } from "#traces/logs/files/rows.ts";
-import { ClientHistoryError, ValueReader, parseEdnValue, type EdnValue } from "./edn.ts";
+import { ClientHistoryError, ValueReader, parseEdnValue, type Notation } from "./edn.ts";
+import { EventShapes } from "./event-shapes.ts";
 import type { MemoryGuard } from "./memory-guard.ts";
-
-/** One invocation or completion, and its line number. */
-export interface RawClientEvent {
-  readonly line: number;
-  /** Returns a field such as `process` or `type`, or undefined if the event lacks it. */
-  readonly getField: (name: string) => EdnValue | undefined;
-}
+import { selectFields, type RawClientEvent } from "./validate-event.ts";
 
 /** The name of the logger that precedes each event in Jepsen's log. */
 const eventLogger = /jepsen\.(?:util|print)(?: -|:)? +(?=(?:\d+|:nemesis)[ \t])/;
@@ -63,11 +58,15 @@ type EventParser = (text: string, memory: MemoryGuard) => Iterable<RawClientEven
 /** Parses a sequence of maps in any layout, which may be enclosed in a vector or list. */
 function* parseMaps(
   text: string,
-  notation: "EDN" | "JSON",
+  notation: Notation,
   memory: MemoryGuard,
 ): Iterable<RawClientEvent> {
   const reader = new ValueReader(text, notation, memory);
+  const shapes = new EventShapes(text, notation, memory);
   const readEvent = (): RawClientEvent => {
+    const familiar = shapes.tryRead(reader);
+    if (familiar !== null) return familiar;
+
     const { line, position } = reader;
     const fields = reader.read();
     if (!(fields instanceof Map))
@@ -75,14 +74,10 @@ function* parseMaps(
         line,
         "expected a map with the fields process, type, f and value",
       );
-    if (notation === "JSON") memory.reserve(reader.position - position);
-    try {
-      // The reader takes JSON's commas and colons for spaces, so it does not check them.
-      if (notation === "JSON") JSON.parse(text.slice(position, reader.position));
-    } catch {
+    if (!reader.isWellFormedFrom(position))
       reader.fail("expected one complete object for each event", line);
-    }
-    return { line, getField: (name) => fields.get(`:${name}`) ?? fields.get(`"${name}"`) };
+    shapes.learn(fields);
+    return { line, ...selectFields((name) => fields.get(`:${name}`) ?? fields.get(`"${name}"`)) };
   };
   for (let next = reader.peek(); next !== ""; next = reader.peek()) {
     if (next === "[" || next === "(") {
@@ -113,8 +108,7 @@ function* parseTextLog(log: string, memory: MemoryGuard): Iterable<RawClientEven
     // The value of any other event is only displayed, and need not be valid EDN.
     const isChecked = !process.startsWith(":") && (type === "invoke" || type === "ok");
     const value = isChecked ? parseEdnValue(valueText, line, memory) : valueText;
-    const fields: Record<string, EdnValue | undefined> = { process, type, f, value };
-    yield { line, getField: (name) => fields[name] };
+    yield { line, process, type, f, key: undefined, value, index: undefined, time: undefined };
   }
 }
 

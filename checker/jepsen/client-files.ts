@@ -142,8 +142,7 @@ async function readParts(chunks: FileChunks, maxLength: number, memory?: MemoryG
     for await (const part of readText(chunks)) {
       parts.push(part);
       length += part.length;
-      // Joining the parts will take as much again.
-      memory?.reserve(length);
+      memory?.reserve(part.length);
       if (length > maxLength) break;
     }
   });

@@ -16,7 +16,7 @@ import { ClientHistoryError, parseEdnValue } from "./edn.ts";
 import { inferLayout, type Layout } from "./layout.ts";
 import { MemoryGuard } from "./memory-guard.ts";
 import { pairEvents, type NemesisEvent } from "./pairing.ts";
-import { validateEvent, type ClientEvent } from "./validate-event.ts";
+import { createEventValidator, type ClientEvent } from "./validate-event.ts";
 import { noteUnnumberedClients, rejectOtherFunctions, rejectOtherReads } from "./workloads.ts";
 
 /** How to read a history. What is omitted is inferred, and the history's notes say so. */
@@ -53,6 +53,7 @@ export function parseClientHistory(
   const parse = selectEventParser(text);
   if (parse === null) return err(`${file}: expected a Jepsen history in EDN, JSON or text.`);
   const memory = new MemoryGuard(file);
+  const validateEvent = createEventValidator();
   try {
     const events = Array.from(parse(text, memory), (event) => {
       memory.reserve(bytesPerEvent);
@@ -75,7 +76,7 @@ export function parseClientHistory(
 }
 
 /** About what an event takes in memory, and what the set of all indexes adds while it grows. */
-const bytesPerEvent = 300;
+const bytesPerEvent = 200;
 const bytesToSortEvent = 60;
 
 /** The line of an error in the initial value, which is not part of the file. */
@@ -94,9 +95,9 @@ function readInitialValue(
 /** Sorts the events by their indexes, if possible. Returns notes on what contradicts the order. */
 function sortEvents(events: ClientEvent[]): Set<string> {
   const notes = new Set<string>();
-  const indexes = new Set(events.map(({ index }) => index));
   const misplaced = events.find(({ index }, i) => i > 0 && index < events[i - 1]!.index);
   if (misplaced !== undefined) {
+    const indexes = new Set(events.map(({ index }) => index));
     const isSortable = indexes.size === events.length && !indexes.has(NaN);
     if (isSortable) events.sort((a, b) => a.index - b.index);
     const order = isSortable ? "the indexes" : "the lines, because indexes repeat or are missing";

@@ -165,26 +165,3 @@ export class Extender {
     };
   }
 }
-
-/** The configurations that a search has visited, which rule 4 compares. */
-export class VisitedConfigurations {
-  /** For equal configurations, the sets of used operations, of which none contains another. */
-  readonly #usedSets = new Map<string, bigint[]>();
-
-  /**
-   * Adds a configuration, and returns false if rule 4 skips it.
-   *
-   * @param stateClass - Its state, or a text that stands for all states that are equivalent to it.
-   */
-  add({ rest, used, atWildcard }: Configuration, stateClass: string): boolean {
-    const pending = rest.pending.map(({ invokedAt }) => invokedAt).join();
-    const key = `${stateClass}\n${atWildcard?.state ?? ""}\n${pending}`;
-    const known = this.#usedSets.get(key) ?? [];
-    if (known.some((other) => isSubset(other, used))) return false;
-    this.#usedSets.set(key, [...known.filter((other) => !isSubset(used, other)), used]);
-    return true;
-  }
-}
-
-const isSubset = (part: bigint, whole: bigint): boolean =>
-  part === whole || (part & whole) === part;

@@ -3,6 +3,8 @@
  * repeated field and lose the line numbers, any of which can hide or invent a violation.
  */
 
+import { attempt } from "es-toolkit";
+
 import { inputLimits } from "#traces/util/input-limits.ts";
 import type { MemoryGuard } from "./memory-guard.ts";
 
@@ -38,6 +40,8 @@ const syntaxes = {
   EDN: { space: /[\s,]*/y, token: /#[{"]|(?:\\.|[^"()[\]{}])[^\s,;"()[\]{}\\]*|./sy },
   JSON: { space: /[\s,:]*/y, token: /[\w.+-]+|./sy },
 };
+export type Notation = keyof typeof syntaxes;
+
 const closers: Record<string, string> = { "[": "]", "(": ")", "{": "}", "#{": "}" };
 const maxDepth = inputLimits.depth;
 
@@ -52,7 +56,7 @@ export class ValueReader {
 
   constructor(
     private readonly text: string,
-    private readonly notation: keyof typeof syntaxes,
+    private readonly notation: Notation,
     private readonly memory: MemoryGuard,
     firstLine = 1,
   ) {
@@ -70,10 +74,10 @@ export class ValueReader {
   /** Skips spaces, comments and discarded values. Returns the next character, or "" at the end. */
   peek(depth = 0): string {
     for (;;) {
-      this.#match(syntaxes[this.notation].space);
+      this.#skip(syntaxes[this.notation].space);
       const next = this.text.charAt(this.position);
       if (this.notation === "JSON") return next;
-      if (next === ";") this.#match(/[^\n]*/y);
+      if (next === ";") this.#skip(/[^\n]*/y);
       else if (next === "#" && this.#match(/#_|/y) !== "") this.read(depth + 1);
       else return next;
     }
@@ -111,13 +115,26 @@ export class ValueReader {
     return depth === 0 && tagged instanceof Map ? tagged : `${token} ${formatEdnValue(tagged)}`;
   }
 
+  /** Checks what has been read since `start` for misplaced commas and colons, which `read` takes for spaces. */
+  isWellFormedFrom(start: number): boolean {
+    if (this.notation === "EDN") return true;
+    this.memory.reserve(this.position - start);
+    const [error] = attempt(() => JSON.parse(this.text.slice(start, this.position)) as unknown);
+    return error === null;
+  }
+
   fail(problem: string, line = this.line): never {
     throw new ClientHistoryError(line, `invalid ${this.notation}: ${problem}`);
   }
 
-  #match(pattern: RegExp): string {
-    const start = (pattern.lastIndex = this.position);
+  #skip(pattern: RegExp): void {
+    pattern.lastIndex = this.position;
     if (pattern.test(this.text)) this.position = pattern.lastIndex;
+  }
+
+  #match(pattern: RegExp): string {
+    const start = this.position;
+    this.#skip(pattern);
     return this.text.slice(start, this.position);
   }
 

@@ -97,7 +97,7 @@ export function removePending(
   { frontier, started, pending }: Remainder,
   placed: ClientOperation,
 ): Remainder {
-  const others = pending.filter((operation) => operation !== placed);
+  const others = pending.toSpliced(pending.indexOf(placed), 1);
   return advanceFrontier(history, frontier, started, others);
 }
 
@@ -108,15 +108,20 @@ function advanceFrontier(
   started: number,
   pending: ClientOperation[],
 ): Remainder {
-  const oldCount = pending.length;
   for (; frontier < completed.length; frontier += 1) {
     const first = completed[frontier]!;
     while (started < invoked.length && invoked[started]!.invokedAt < first.completedAt!) {
-      pending.push(invoked[started]!);
+      insertByCompletion(pending, invoked[started]!);
       started += 1;
     }
-    if (pending.includes(first)) break;
+    if (pending[0] === first) break;
   }
-  if (pending.length > oldCount) pending.sort(compareCompletions);
   return { frontier, started, pending };
+}
+
+function insertByCompletion(sorted: ClientOperation[], operation: ClientOperation): void {
+  let position = sorted.length;
+  for (; position > 0 && compareCompletions(sorted[position - 1]!, operation) > 0; position -= 1)
+    sorted[position] = sorted[position - 1]!;
+  sorted[position] = operation;
 }

@@ -10,7 +10,7 @@
 
 import type { ClientOperation, DataTypeName } from "./schema.ts";
 import type { EdnValue } from "./edn.ts";
-import { isClient, type ClientEvent } from "./validate-event.ts";
+import type { ClientEvent } from "./validate-event.ts";
 
 export interface Layout {
   readonly dataType: DataTypeName;
@@ -35,7 +35,7 @@ export function inferLayout(
   options: Partial<Layout>,
   notes: Set<string>,
 ): Layout {
-  const invocations = events.filter((event) => event.type === "invoke" && isClient(event));
+  const invocations = events.filter((event) => event.type === "invoke" && event.isClient);
   const independent = options.independent ?? inferIndependent(invocations, options.dataType);
   const dataType = options.dataType ?? inferDataType(invocations, independent);
 

@@ -13,7 +13,7 @@ import { readArguments } from "./arguments.ts";
 import { ClientHistoryError, formatEdnValue } from "./edn.ts";
 import { isRead, type Layout } from "./layout.ts";
 import type { MemoryGuard } from "./memory-guard.ts";
-import { isClient, unquote, type ClientEvent } from "./validate-event.ts";
+import { unquote, type ClientEvent } from "./validate-event.ts";
 
 export interface NemesisEvent {
   /** The position among all events, as in `ClientOperation.invokedAt`. */
@@ -36,17 +36,17 @@ export function pairEvents(
 ): { operations: ClientOperation[]; nemesis: NemesisEvent[] } {
   const list = new OperationList(layout, notes);
   const nemesis: NemesisEvent[] = [];
-  for (const [at, event] of events.entries()) {
-    memory.reserve(bytesPerOperation);
-    if (!isClient(event)) nemesis.push(toNemesisEvent(event, at));
+  events.forEach((event, at) => {
+    memory.reserve(bytesPerEvent);
+    if (!event.isClient) nemesis.push(toNemesisEvent(event, at));
     else if (event.type === "invoke") list.invoke(event, at);
     else list.complete(event, at);
-  }
+  });
   return { operations: list.operations, nemesis };
 }
 
-/** About what an operation takes in memory. Its completion replaces it by a new one. */
-const bytesPerOperation = 500;
+/** About what an event adds in memory: half of an operation, and its arguments. */
+const bytesPerEvent = 150;
 
 function toNemesisEvent({ line, f, value }: ClientEvent, at: number): NemesisEvent {
   const detail = unquote(formatEdnValue(value ?? "nil"));
@@ -55,10 +55,13 @@ function toNemesisEvent({ line, f, value }: ClientEvent, at: number): NemesisEve
 
 const updateFunctions = ["write", "cas", "put", "append"];
 
+/** An operation that its completion will update. */
+type OpenOperation = { -readonly [Field in keyof ClientOperation]: ClientOperation[Field] };
+
 class OperationList {
   readonly operations: ClientOperation[] = [];
-  /** The index in `operations` of each process's pending operation. */
-  readonly #pending = new Map<string, number>();
+  /** The pending operation of each process, or null if it has completed its last. */
+  readonly #pending = new Map<string, OpenOperation | null>();
 
   constructor(
     private readonly layout: Layout,
@@ -67,9 +70,8 @@ class OperationList {
 
   invoke(event: ClientEvent, invokedAt: number): void {
     const { line, process } = event;
-    const index = this.#pending.get(process);
-    if (index !== undefined) {
-      const earlier = this.operations[index]!;
+    const earlier = this.#pending.get(process);
+    if (earlier) {
       throw blameProcess(
         event,
         `invokes an operation before it completes that of line ${earlier.line}`,
@@ -77,43 +79,49 @@ class OperationList {
     }
 
     const request = readArguments(event, this.layout);
-    const [first] = this.operations;
+    const first = this.operations[0];
     if (first !== undefined && (first.key === null) !== (request.key === null))
       throw new ClientHistoryError(line, "expected a key in every operation or in none");
 
-    this.#pending.set(process, this.operations.length);
-    this.operations.push({
+    const operation: OpenOperation = {
       process,
-      ...request,
+      f: request.f,
+      key: request.key,
+      expected: request.expected,
+      written: request.written,
+      version: request.version,
       outcome: "info",
       invokedAt,
       completedAt: null,
       line,
       completionLine: null,
-    });
+    };
+    this.#pending.set(process, operation);
+    this.operations.push(operation);
   }
 
   complete(event: ClientEvent, completedAt: number): void {
     const { process, type, f } = event;
-    const index = this.#pending.get(process);
-    if (index === undefined) {
+    const operation = this.#pending.get(process);
+    if (!operation) {
       // An :info without an invocation is only a marker, which Knossos also accepts. But if it names an
       // update, the invocation has been lost, and a correct read of that update would seem wrong.
       if (type === "info" && !updateFunctions.includes(f)) return;
       throw blameProcess(event, "completes an operation that it has not invoked");
     }
-    this.#pending.delete(process);
+    this.#pending.set(process, null);
 
-    const operation = completeOperation(this.operations[index]!, event, completedAt, this.layout);
-    const readsAbsentKey = f === "get" && type === "ok" && operation.expected === "nil";
-    if (readsAbsentKey) this.notes.add('a get of nil was read as a get of ""');
+    completeOperation(operation, event, completedAt, this.layout);
+    if (f === "get" && type === "ok" && operation.expected === "nil") {
+      operation.expected = '""';
+      this.notes.add('a get of nil was read as a get of ""');
+    }
     if (
       this.layout.dataType === "versioned-register" &&
       type === "ok" &&
       operation.version === null
     )
       this.notes.add("an operation that reports no version is accepted at any version");
-    this.operations[index] = readsAbsentKey ? { ...operation, expected: '""' } : operation;
   }
 }
 
@@ -121,11 +129,11 @@ const blameProcess = ({ line, process }: ClientEvent, problem: string): ClientHi
   new ClientHistoryError(line, `process ${formatValueForError(process)} ${problem}`);
 
 function completeOperation(
-  invoked: ClientOperation,
+  invoked: OpenOperation,
   event: ClientEvent,
   completedAt: number,
   layout: Layout,
-): ClientOperation {
+): void {
   const { type, f, line } = event;
   // The completion of an update may omit the arguments.
   const hasArguments = type === "ok" && (isRead(f) || (event.value ?? "nil") !== "nil");
@@ -139,6 +147,9 @@ function completeOperation(
     const problem = `expected the same function, key and arguments as the invocation on line ${invoked.line}`;
     throw new ClientHistoryError(line, problem);
   }
-  const outcome = type as ClientOperation["outcome"];
-  return { ...invoked, expected, version, outcome, completedAt, completionLine: line };
+  invoked.expected = expected;
+  invoked.version = version;
+  invoked.outcome = type as ClientOperation["outcome"];
+  invoked.completedAt = completedAt;
+  invoked.completionLine = line;
 }

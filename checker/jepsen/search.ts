@@ -3,7 +3,7 @@
  * (1993) and the memoization of Lowe (2017).
  *
  * The search is depth-first. It extends a partial linearization, or configuration, with any pending
- * operation (key-history.ts), and never visits a configuration twice (configurations.ts).
+ * operation (key-history.ts), and never visits a configuration twice (visited-configurations.ts).
  *
  * It departs from depth-first order in one way, which affects only its speed. Suppose that a read of 2
  * cannot be placed, and a write of 2 has timed out. The search may spend that write now, or first try
@@ -13,15 +13,11 @@
  */
 
 import type { Limits, StopReason } from "#checker/core/explore/limits.ts";
-import {
-  Extender,
-  VisitedConfigurations,
-  type Configuration,
-  type ExtensionOptions,
-} from "./configurations.ts";
+import { Extender, type Configuration, type ExtensionOptions } from "./configurations.ts";
 import type { SearchHints, StateTest } from "./data-types.ts";
 import type { KeyHistory } from "./key-history.ts";
 import { RankedStack } from "./ranked-stack.ts";
+import { VisitedConfigurations } from "./visited-configurations.ts";
 
 /** The limits that the searches of one history share, and the states that they have visited. */
 export interface Effort {
@@ -79,9 +75,8 @@ export class LinearizationSearch {
         continue;
       }
 
-      const current = next.value;
-      this.frontier = Math.max(this.frontier, current.rest.frontier);
-      if (!this.examine(current, goal)) continue;
+      const current = this.#placeReads(next.value, goal);
+      if (current === null) continue;
       if (this.#hitsLimit()) return false;
       this.#visit(current);
     }
@@ -107,6 +102,20 @@ export class LinearizationSearch {
     return this.history.hints;
   }
 
+  /**
+   * Places the reads that can come next. They leave no choice, so the configurations between them are not
+   * worth storing. Returns the one after them, or null if it need not be extended.
+   */
+  #placeReads(start: Configuration, goal: number): Configuration | null {
+    for (let current = start; ;) {
+      this.frontier = Math.max(this.frontier, current.rest.frontier);
+      if (!this.examine(current, goal)) return null;
+      const afterRead = this.#extender.placeRead(current);
+      if (afterRead === null) return current;
+      current = afterRead;
+    }
+  }
+
   #hitsLimit(): boolean {
     const { effort } = this;
     effort.stopReason ??= effort.limits.findStopReason(effort.states);
@@ -120,13 +129,6 @@ export class LinearizationSearch {
     const { backtrackDistance } = this.options;
     const { pending, frontier } = current.rest;
     const rank = frontier - backtrackDistance * current.usedCount;
-
-    // A read leaves no choice, so the configuration before it is not worth storing.
-    const afterRead = extender.placeRead(current);
-    if (afterRead !== null) {
-      this.#choices.push([afterRead].values(), rank);
-      return;
-    }
 
     const hints = this.selectHints(current);
     const rate = hints.selectProspect?.(pending);

@@ -10,7 +10,7 @@ import type { ClientOperation } from "./schema.ts";
 import { formatValueForError } from "#traces/util/format-value.ts";
 import { ClientHistoryError } from "./edn.ts";
 import { functionsByDataType, isRead } from "./layout.ts";
-import { isClient, type ClientEvent } from "./validate-event.ts";
+import type { ClientEvent } from "./validate-event.ts";
 
 /** The functions of the common workloads of Jepsen and Maelstrom. */
 const workloadsByFunction = new Map([
@@ -31,7 +31,7 @@ const supported = "quorate checks only registers (read, write, cas) and strings 
 
 /** @throws ClientHistoryError at the first function that belongs to another workload. */
 export function rejectOtherFunctions(events: readonly ClientEvent[]): void {
-  const other = events.find((event) => workloadsByFunction.has(event.f) && isClient(event));
+  const other = events.find((event) => workloadsByFunction.has(event.f) && event.isClient);
   if (other === undefined) return;
   throw new ClientHistoryError(
     other.line,
@@ -73,11 +73,11 @@ const dataFunctions = new Set<string>(Object.values(functionsByDataType).flat())
  */
 export function noteUnnumberedClients(events: readonly ClientEvent[], notes: Set<string>): void {
   const unnumbered = events.find(
-    (event) => event.type === "invoke" && dataFunctions.has(event.f) && !isClient(event),
+    (event) => event.type === "invoke" && dataFunctions.has(event.f) && !event.isClient,
   );
   if (unnumbered === undefined) return;
   const process = formatValueForError(unnumbered.process);
-  if (!events.some(isClient))
+  if (!events.some(({ isClient }) => isClient))
     throw new ClientHistoryError(
       unnumbered.line,
       `process: expected a number, as Jepsen gives each client, got ${process}`,
