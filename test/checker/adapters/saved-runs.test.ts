@@ -55,6 +55,29 @@ test("the absence of a failure that seldom came back decides nothing", async (co
   expect(code).toBe(3);
 });
 
+slowTest("the table of a long run has only its last events", async (context) => {
+  const count = 5000;
+  const refusedWrites = Array.from({ length: count }, (_, i) => ({
+    id: i + 1,
+    op: "propose",
+    member: 1,
+    seed: 0,
+    arg: 1000 + i,
+    outcomes: [],
+  }));
+  const rest = readJson(staleRead).steps.map(({ message, ...step }) => ({
+    ...step,
+    id: step.id + count,
+    message: message && { ...message, cause: message.cause + count },
+  }));
+  const path = editRun(context, { steps: [...refusedWrites, ...rest] });
+
+  const { code, out } = await replay(path, ["reads"]);
+  expect(out).toMatch(/^FAIL {2}LinearizableReads[^]*\(49\d\d events left out\)/);
+  expect(out.split("\n").length).toBeLessThan(200);
+  expect(code).toBe(1);
+});
+
 test("the command in a file is never run", async (context) => {
   const marker = join(createTempDirectory(context), "ran");
   const command = [
