@@ -20,7 +20,7 @@ export type States = ReadonlyMap<string, SavedState>;
 export interface PlacedStep extends SavedStep {
   readonly before: States;
   readonly after: States;
-  /** A message is late if its receiver has a later term, or has got a later message from the same sender. */
+  /** A message is late if its receiver has since restarted, has a later term, or has got a later one from that sender. */
   readonly arrival: "again" | "late" | undefined;
 }
 
@@ -45,6 +45,7 @@ export function placeSteps(start: States, steps: readonly SavedStep[]): PlacedSt
   const delivered = new Set<string>();
   /** For each link, the step that sent the latest message that has arrived. */
   const latestCauses = new Map<string, number>();
+  const latestRestarts = new Map<number, number>();
 
   let before = start;
   for (const step of steps) {
@@ -56,11 +57,13 @@ export function placeSteps(start: States, steps: readonly SavedStep[]): PlacedSt
       const sender = placed.get(message.cause)?.after.get(String(message.from));
       const isStale = sender !== undefined && sender.term! < before.get(String(member))!.term!;
       const latestCause = latestCauses.get(link) ?? 0;
+      const isOvertaken = message.cause < Math.max(latestCause, latestRestarts.get(member) ?? 0);
       if (delivered.has(name)) arrival = "again";
-      else if (isStale || message.cause < latestCause) arrival = "late";
+      else if (isStale || isOvertaken) arrival = "late";
       delivered.add(name);
       latestCauses.set(link, Math.max(latestCause, message.cause));
     }
+    if (step.op === "restart") latestRestarts.set(member, id);
     const after = applyOutcomes(before, step.outcomes);
     placed.set(id, { ...step, before, after, arrival });
     before = after;
