@@ -31,8 +31,7 @@ import {
 
 // The answer of a check
 
-export const exitCodes = { pass: 0, fail: 1, unknown: 3 } as const;
-export type Answer = keyof typeof exitCodes;
+export type Answer = "pass" | "fail" | "unknown";
 
 /** Returns the answer to one question, or the worst answer to several. */
 export function decideAnswer(...rows: readonly Row[]): Answer {
