@@ -36,6 +36,16 @@ describe.for([
   });
 });
 
+test.for([
+  "check --queue redis://ci:open hunter2@127.0.0.1:1",
+  "check --queu=redis://:hunter2 x@127.0.0.1:1",
+  "worker --queue redis://:open hunter2 now@127.0.0.1:1",
+])("a password that the shell has split stays hidden: %s", async (line) => {
+  const { code, out, err } = await runWithoutDefaults(...line.split(" "));
+  expect(code).toBe(2);
+  expect(out + err).not.toContain("hunter2");
+});
+
 test("a path with an @ is no password", () => {
   const paths = ["C:\\a\\@b\\c.mjs", "--out=C:\\a@b", "node_modules/@b/c.mjs"];
   expect(createPasswordFilter(paths)(paths.join(" "))).toBe(paths.join(" "));
