@@ -17,7 +17,7 @@ import { attempt } from "es-toolkit";
 
 import { UsageError } from "#traces/util/usage-error.ts";
 import { createWriteError, ensureDirectory } from "./atomic.ts";
-import { saveFiles, type FileTexts } from "./save-files.ts";
+import { isOwnFile, saveFiles, type FileTexts } from "./save-files.ts";
 
 /** Create it when the command begins. It touches the disk only when it saves. */
 export class OutputFolder {
@@ -37,6 +37,12 @@ export class OutputFolder {
   /** Saving can change the path of a default folder, so print it afterwards. */
   get path(): string {
     return this.#path;
+  }
+
+  /** Tests whether a file with such a name was there at first, and is not as quorate wrote it. */
+  hasUserFile(isSelected: (name: string) => boolean): boolean {
+    const names = [...this.#versions.keys()].filter(isSelected);
+    return names.some((name) => !isOwnFile(join(this.#path, name)));
   }
 
   /**

@@ -1,7 +1,7 @@
 /** Runs `quorate incident`. It prints the explanation and saves the trace before it checks the remedies. */
 
 import { readdirSync, readFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 
 import { attemptAsync } from "es-toolkit";
 
@@ -28,20 +28,25 @@ import type { LogHistory } from "#traces/logs/history/history.ts";
 import type { LogSource } from "#traces/logs/files/sources.ts";
 import { parseMemberAlias } from "#traces/logs/parse/member-names.ts";
 import { readLogs } from "#traces/logs/parse/read-logs.ts";
+import { classifyDestination } from "#traces/save/destination.ts";
 import { OutputFolder } from "#traces/save/output-folder.ts";
+import { saveFile } from "#traces/save/save-files.ts";
 import { formatList } from "#traces/util/format.ts";
 import { resolvePackageFile } from "#traces/util/package-files.ts";
 import { unwrapOrThrowUsageError } from "#traces/util/usage-error.ts";
+import type { CommandContext } from "./options.ts";
 
 export interface IncidentCommandOptions extends AnalysisOptions {
   /** The names that the user gave to members, each as NAME=ID. */
   readonly member: readonly string[];
-  /** The directory for the report, or false to write no file. */
+  /** Where to save, or false to write no file. */
   readonly out?: string | false;
   readonly format: "text" | "json";
   readonly maxSeconds?: number;
   readonly quiet?: boolean;
 }
+
+type Streams = Pick<CommandContext, "out" | "err" | "note">;
 
 /**
  * @param paths - The logs. Without any, those of etcd#9464 are analyzed.
@@ -51,12 +56,12 @@ export interface IncidentCommandOptions extends AnalysisOptions {
 export async function runIncident(
   paths: readonly string[],
   options: IncidentCommandOptions,
-  out: (text: string) => void,
-  note = out,
+  streams: Streams,
 ): Promise<number> {
-  const { out: directory = join("traces-out", "incident"), format } = options;
-  const isDefault = options.out === undefined;
-  const folder = directory === false ? null : new OutputFolder(directory, { isDefault });
+  const { out: path = join("traces-out", "incident"), format } = options;
+  const isFolder = path !== false && classifyDestination(path) === "folder";
+  const folder = isFolder ? new OutputFolder(path, { isDefault: options.out === undefined }) : null;
+  const out = path === "-" ? (text: string) => streams.err(`${text}\n`) : streams.out;
   const { history, limits } = await readInput(paths, options);
 
   const { incident, writeError } = await explainAndCompare(history, options, limits, folder, out);
@@ -69,7 +74,10 @@ export async function runIncident(
     const stale = await savePages(incident, folder);
     if (format === "text") out(`\n${formatPaths(incident, folder.path)}`);
     if (stale.length > 0)
-      note(`${folder.path} also has files of an earlier report: ${formatList(stale)}.`);
+      streams.note(`${folder.path} also has files of an earlier report: ${formatList(stale)}.`);
+  } else if (path !== false) {
+    const saved = await saveOneFile(incident, path, streams);
+    if (saved !== null && format === "text") out(`\n${saved}`);
   }
   return exitCodes[judgeIncident(report)];
 }
@@ -128,8 +136,35 @@ function readExample(): LogSource {
   return { name, text: readFileSync(resolvePackageFile(`traces/examples/${name}`), "utf8") };
 }
 
+/** If the rest of the report may be refused, the trace waits for it, so that all files are saved or none. */
 async function saveTrace(incident: Incident, folder: OutputFolder | null): Promise<void> {
-  if (incident.match !== null) await folder?.save((directory) => renderTrace(incident, directory));
+  if (incident.match === null || folder === null || folder.hasUserFile(isReportFileName)) return;
+  await folder.save((directory) => renderTrace(incident, directory));
+}
+
+/** Saves only the page or only the trace. Returns the line that names the file, or null if there is none. */
+async function saveOneFile(
+  incident: Incident,
+  path: string,
+  { out, note }: Streams,
+): Promise<string | null> {
+  if (classifyDestination(path) === "html") {
+    const { renderReportPage } = await import("#checker/incident/report/files.tsx");
+    saveFile(path, await renderReportPage(incident, listTraces(incident), null));
+    return formatPath("Report", path);
+  }
+
+  const trace = listTraces(incident).get(traceNames.match);
+  if (trace === undefined) {
+    note(`--out ${path}: nothing was written, because no trace was found for these logs.`);
+    return null;
+  }
+  if (path === "-") {
+    out(serializeTrace(trace).trimEnd());
+    return null;
+  }
+  saveFile(path, serializeTrace(trace, dirname(path)));
+  return formatPath("Trace", path);
 }
 
 function renderTrace(incident: Incident, directory: string): Map<string, string> {

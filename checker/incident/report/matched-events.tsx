@@ -18,8 +18,15 @@ import { traceNames } from "./traces.ts";
 /** A longer table is folded, so that the checks below it are still found. */
 const maxUnfoldedEvents = 20;
 
+interface MatchedEventsProps {
+  readonly trace: Trace;
+  readonly files: readonly string[];
+  /** Whether the trace has a page, to which each event then links. */
+  readonly hasLinks: boolean;
+}
+
 /** The events are those that `replay` prints. */
-export function MatchedEvents({ trace, files }: { trace: Trace; files: readonly string[] }) {
+export function MatchedEvents({ trace, files, hasLinks }: MatchedEventsProps) {
   const timeline = getTraceTimeline(trace);
   const events = listEvents(trace, timeline);
   return (
@@ -31,7 +38,13 @@ export function MatchedEvents({ trace, files }: { trace: Trace; files: readonly 
         <TableHead titles={["No.", "Time", "Event", "What each member logged"]} />
         <tbody>
           {events.map((event) => (
-            <EventRow key={event.last.index} event={event} timeline={timeline} files={files} />
+            <EventRow
+              key={event.last.index}
+              event={event}
+              timeline={timeline}
+              files={files}
+              hasLinks={hasLinks}
+            />
           ))}
         </tbody>
       </table>
@@ -39,18 +52,18 @@ export function MatchedEvents({ trace, files }: { trace: Trace; files: readonly 
   );
 }
 
-interface EventRowProps {
+interface EventRowProps extends Omit<MatchedEventsProps, "trace"> {
   readonly event: NumberedEvent;
   readonly timeline: ExecutionTimeline;
-  readonly files: readonly string[];
 }
 
-function EventRow({ event: { number, first, last, text }, timeline, files }: EventRowProps) {
+function EventRow({ event, timeline, files, hasLinks }: EventRowProps) {
+  const { number, first, last, text } = event;
   const evidence = timeline.steps.slice(first.index, last.index + 1).flatMap(listMatchedLines);
   const href = `${traceNames.match}.html${formatStepUrlHash(last.index)}`;
   return (
     <tr>
-      <td>{renderLink({ text: `${number}`, href })}</td>
+      <td>{hasLinks ? renderLink({ text: `${number}`, href }) : number}</td>
       <td>{`${(first.timeMs! / 1000).toFixed(1)} s`}</td>
       <td class="event">
         <Cited statement={citeLines(`${text}.`, evidence)} files={files} />

@@ -10,7 +10,14 @@ import { quoteForShell } from "#traces/util/shell.ts";
 import { TableHead } from "./parts.tsx";
 import { fileNames, nameLivelock, traceNames } from "./traces.ts";
 
-export function Remedies({ incident, directory }: { incident: Incident; directory: string }) {
+/** `directory` is null if the page is saved alone. */
+export function Remedies({
+  incident,
+  directory,
+}: {
+  incident: Incident;
+  directory: string | null;
+}) {
   const { report, remedies } = incident;
   if (report.remedies === null) return null;
   const { rows, safety, chance, warning, checked, assumed } = report.remedies;
@@ -25,20 +32,24 @@ export function Remedies({ incident, directory }: { incident: Incident; director
           <TableHead
             titles={["What would have helped", "Worst case", "Mean outage", "99% within"]}
           />
-          <tbody>{rows.map(renderRow)}</tbody>
+          <tbody>{rows.map((row) => renderRow(row, directory !== null))}</tbody>
         </table>
         {warning !== null && <p>{warning}</p>}
         {chance !== null && <p>{chance}</p>}
-        {safety === "violated" && <a href={`${traceNames.unsafe}.html`}>The violation of safety</a>}
+        {safety === "violated" && directory !== null && (
+          <a href={`${traceNames.unsafe}.html`}>The violation of safety</a>
+        )}
         <p class="bounds">{`Checked: ${checked.join(" ")}`}</p>
         <p class="bounds">{`Assumed: ${assumed.join(" ")}`}</p>
-        <p>
-          For checks of your own, the state at the start of the outage is{" "}
-          <a href={fileNames.scenario}>saved as a scenario</a>:
-          <CommandBlock
-            command={`npx quorate check ${rows[0]!.variant} --scenario ${quoteForShell(`${directory}/${fileNames.scenario}`)}`}
-          />
-        </p>
+        {directory !== null && (
+          <p>
+            For checks of your own, the state at the start of the outage is{" "}
+            <a href={fileNames.scenario}>saved as a scenario</a>:
+            <CommandBlock
+              command={`npx quorate check ${rows[0]!.variant} --scenario ${quoteForShell(`${directory}/${fileNames.scenario}`)}`}
+            />
+          </p>
+        )}
       </section>
       <RecoveryPlot rows={remedies} mark={mark} />
     </div>
@@ -48,11 +59,15 @@ export function Remedies({ incident, directory }: { incident: Incident; director
 const classByVerdict = { holds: "pass", violated: "fail", unknown: "unknown" };
 
 /** A livelock links to the page of its counterexample. */
-const renderRow = ({ id, label, verdict, worstCase, mean, p99 }: RemedyRow) => (
+const renderRow = ({ id, label, verdict, worstCase, mean, p99 }: RemedyRow, hasLinks: boolean) => (
   <tr key={id}>
     <th scope="row">{label}</th>
     <td class={classByVerdict[verdict]}>
-      {verdict === "violated" ? <a href={`${nameLivelock(id, 0)}.html`}>{worstCase}</a> : worstCase}
+      {verdict === "violated" && hasLinks ? (
+        <a href={`${nameLivelock(id, 0)}.html`}>{worstCase}</a>
+      ) : (
+        worstCase
+      )}
     </td>
     <td>{mean}</td>
     <td>{p99}</td>

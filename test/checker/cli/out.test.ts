@@ -1,6 +1,6 @@
 /** Tests that `--out` means the same for every command, and that none replaces what is the user's. */
 
-import { readFileSync, writeFileSync } from "node:fs";
+import { readdirSync, readFileSync, rmSync, writeFileSync } from "node:fs";
 import { join, resolve } from "node:path";
 
 import { describe, expect } from "vitest";
@@ -14,6 +14,7 @@ const read = (path: string) => readFileSync(path, "utf8");
 describe.for([
   ["check etcd-3.6 --scenario rejoin --property NoPanic --max-states 1 --quiet", "index.html"],
   ["play etcd-3.6", "index.html"],
+  ["incident checker/examples/two-killed --quiet", "index.html"],
   ["export traces/examples/prevote.trace.json", "index.html"],
   ["replay traces/examples/livelock.trace.json --on etcd-3.1.4", "replay-1.html"],
 ] as const)("%s", ([command, pageName]) => {
@@ -56,10 +57,33 @@ slowTest("incident keeps an edited scenario, which a check still reads", async (
   await runQuorate("incident", "--quiet", "--out", directory);
   const edited = read(scenario).replace(/"tickMs": \d+/, '"tickMs": 123');
   writeFileSync(scenario, edited);
+  rmSync(join(directory, "trace.json"));
 
   const { code, err } = await runQuorate("incident", "--quiet", "--out", directory);
   expect(err).toContain("scenario.json: has been edited");
   expect([code, read(scenario)]).toEqual([2, edited]);
+  expect(readdirSync(directory)).not.toContain("trace.json");
   const limits = ["--property", "NoPanic", "--max-states", "1"];
   expect(await runQuorate("check", "--scenario", scenario, ...limits)).toMatchObject({ code: 3 });
+});
+
+slowTest("incident's page links to no other file if it is saved alone", async (context) => {
+  const directory = createTempDirectory(context);
+  await runQuorate("incident", "--quiet", "--out", join(directory, "outage.html"));
+  expect(readdirSync(directory)).toEqual(["outage.html"]);
+  const page = read(join(directory, "outage.html"));
+  expect(page).toContain("What would have helped");
+  expect(page.match(/href="(?!#|https:|data:)[^"]*"|scenario\.json/g)).toBeNull();
+});
+
+slowTest("incident saves or prints only its trace", async (context) => {
+  const run = (out: string) =>
+    runQuorate("incident", "checker/examples/two-killed", "--quiet", "--out", out);
+  const file = join(createTempDirectory(context), "outage.json");
+  await run(file);
+  expect(await runQuorate("replay", file)).toMatchObject({ code: 0 });
+
+  const { out, err } = await run("-");
+  expect(JSON.parse(read(file))).toMatchObject(JSON.parse(out) as object);
+  expect(err).toContain("c had no leader");
 });

@@ -164,7 +164,9 @@ const mutateDocument = (text: string, random: SeededRandom): Buffer | string =>
 async function fuzzIncident(path: string, random: SeededRandom): Promise<string | null> {
   const format = pickRandomElement(random, ["text", "text", "json"] as const);
   const options = { format, member: [], out: false, quiet: true, maxSeconds: 0.02 } as const;
-  const outcome = await captureCommandOutcome((out) => runIncident([path], options, out));
+  const outcome = await captureCommandOutcome((out) =>
+    runIncident([path], options, { out, err: out, note: out }),
+  );
   return findCliOutcomeProblem(outcome, [0, 1, 3], format === "text" ? "terminal" : "json");
 }
 
