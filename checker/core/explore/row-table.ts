@@ -2,7 +2,13 @@ import { assertAddressable, ensureCapacity } from "./memory.ts";
 
 const chunkBits = 12;
 const rowsPerChunk = 1 << chunkBits;
-const maxLoadFactor = 0.75;
+const maxLoadFactor = 0.5;
+
+/**
+ * The number of slots that are read ahead. The CPU forgets where their pages are if it reads many more. It
+ * divides `rowsPerChunk`.
+ */
+const readAhead = 128;
 
 /** Adds one integer to a hash. */
 export function mixHash(hash: number, value: number): number {
@@ -20,7 +26,10 @@ export class RowTable {
   readonly #width: number;
   /** The rows, in chunks so that the table grows without copying them. */
   readonly #chunks: Int32Array[] = [];
-  /** Two elements per slot: the hash of a row, and its number plus 1. A free slot holds zeros. */
+  /**
+   * A free slot holds 0. In a table of 2^n slots, the low n bits of any other are the number of a row plus 1.
+   * Its high bits are those of the row's hash, so that a lookup seldom reads a wrong row.
+   */
   #slots = new Int32Array(2 ** 8);
   #hashes = new Int32Array(0);
   #numbers = new Int32Array(0);
@@ -48,12 +57,16 @@ export class RowTable {
     const hashes = (this.#hashes = ensureCapacity(this.#hashes, count));
     const numbers = (this.#numbers = ensureCapacity(this.#numbers, count));
     for (let i = 0; i < count; i += 1) hashes[i] = this.#hash(rows, i * width);
-    // In a large table, almost every lookup misses the CPU's cache. Reading all slots in a loop of
-    // their own lets the misses overlap. The values are stored only so that the reads take place.
-    const slots = this.#slots;
-    const mask = slots.length - 2;
-    for (let i = 0; i < count; i += 1) numbers[i] = slots[hashes[i]! & mask]!;
-    for (let i = 0; i < count; i += 1) numbers[i] = this.#add(rows, i * width, hashes[i]!);
+
+    for (let first = 0; first < count; first += readAhead) {
+      const end = Math.min(first + readAhead, count);
+      // In a large table, almost every lookup misses the CPU's cache. Reading the slots in a loop of
+      // their own lets the misses overlap. The values are stored only so that the reads take place.
+      const slots = this.#slots;
+      const mask = slots.length - 1;
+      for (let i = first; i < end; i += 1) numbers[i] = slots[hashes[i]! & mask]!;
+      for (let i = first; i < end; i += 1) numbers[i] = this.#add(rows, i * width, hashes[i]!);
+    }
     return numbers;
   }
 
@@ -75,16 +88,17 @@ export class RowTable {
 
   #add(rows: Int32Array, start: number, hash: number): number {
     const slots = this.#slots;
-    const mask = slots.length - 2;
+    const mask = slots.length - 1;
+    const highBits = hash & ~mask;
     let slot = hash & mask;
-    for (; slots[slot + 1] !== 0; slot = (slot + 2) & mask) {
-      const number = slots[slot + 1]! - 1;
-      if (slots[slot] === hash && this.#isEqual(number, rows, start)) return number;
+    for (let entry = slots[slot]!; entry !== 0; entry = slots[slot]!) {
+      const number = (entry & mask) - 1;
+      if ((entry & ~mask) === highBits && this.#isEqual(number, rows, start)) return number;
+      slot = (slot + 1) & mask;
     }
     this.#append(rows, start);
-    slots[slot] = hash;
-    slots[slot + 1] = this.count;
-    if (2 * this.count > maxLoadFactor * slots.length) this.#doubleSlots();
+    slots[slot] = highBits | this.count;
+    if (this.count > maxLoadFactor * slots.length) this.#doubleSlots();
     return this.count - 1;
   }
 
@@ -106,16 +120,23 @@ export class RowTable {
   }
 
   #doubleSlots(): void {
-    const old = this.#slots;
-    assertAddressable(2 * old.length);
-    const slots = new Int32Array(2 * old.length);
-    const mask = slots.length - 2;
-    for (let from = 0; from < old.length; from += 2) {
-      if (old[from + 1] === 0) continue;
-      let slot = old[from]! & mask;
-      while (slots[slot + 1] !== 0) slot = (slot + 2) & mask;
-      slots[slot] = old[from]!;
-      slots[slot + 1] = old[from + 1]!;
+    assertAddressable(2 * this.#slots.length);
+    const slots = new Int32Array(2 * this.#slots.length);
+    const mask = slots.length - 1;
+    const hashes = new Int32Array(readAhead);
+    const entries = new Int32Array(readAhead);
+    for (let first = 0; first < this.count; first += readAhead) {
+      const count = Math.min(readAhead, this.count - first);
+      const chunk = this.#chunks[first >> chunkBits]!;
+      const offset = first & (rowsPerChunk - 1);
+      for (let i = 0; i < count; i += 1) hashes[i] = this.#hash(chunk, (offset + i) * this.#width);
+      // As in `addAll`, this only lets the misses overlap.
+      for (let i = 0; i < count; i += 1) entries[i] = slots[hashes[i]! & mask]!;
+      for (let i = 0; i < count; i += 1) {
+        let slot = hashes[i]! & mask;
+        while (slots[slot] !== 0) slot = (slot + 1) & mask;
+        slots[slot] = (hashes[i]! & ~mask) | (first + i + 1);
+      }
     }
     this.#slots = slots;
   }
