@@ -20,7 +20,7 @@
 
 import type { SearchConfig } from "#model/cluster/config.ts";
 import { nodeStateKey } from "#model/cluster/keys/state-keys.ts";
-import type { Member } from "#model/cluster/member.ts";
+import { copyMember, type Member } from "#model/cluster/member.ts";
 import { scenarioHasMembershipChanges, type Scenario } from "#model/cluster/scenarios/scenarios.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
 import { memoizeByObject } from "#model/memoize.ts";
@@ -83,6 +83,6 @@ export function createDeadMessageFilter(
 
   return (member) => {
     const inbox = member.inbox.filter(({ message }) => !isDead(member, message));
-    return inbox.length === member.inbox.length ? member : { ...member, inbox };
+    return inbox.length === member.inbox.length ? member : copyMember(member, { inbox });
   };
 }

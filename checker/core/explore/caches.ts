@@ -1,6 +1,6 @@
 /** Caches of functions whose arguments are integer IDs. */
 
-import { IntegerList } from "./memory.ts";
+import { ensureCapacity, IntegerList } from "./memory.ts";
 import { mixHash, RowTable } from "./row-table.ts";
 
 /** Caches a function of two IDs. A lookup takes a fraction of the time of one in a `Map`. */
@@ -77,8 +77,8 @@ export class PairCache<Result> {
  * signature or its observation. Many states have the same projections.
  */
 export class ProjectionCache {
-  /** The projections of the first components, by ID. */
-  readonly #projections = new IntegerList();
+  /** The projection of each component plus 1, by ID, or 0 if it has not been needed. Many never are. */
+  #projections = new Int32Array(16);
   readonly #rows: RowTable;
   /** The result for each row of `#rows`. */
   readonly #results = new IntegerList();
@@ -100,13 +100,13 @@ export class ProjectionCache {
   }
 
   get bytes(): number {
-    return this.#projections.bytes + this.#rows.bytes + this.#results.bytes;
+    return this.#projections.byteLength + this.#rows.bytes + this.#results.bytes;
   }
 
   projectionOf(component: number): number {
-    const projections = this.#projections;
-    while (projections.length <= component) projections.push(this.project(projections.length));
-    return projections.get(component);
+    if (component >= this.#projections.length)
+      this.#projections = ensureCapacity(this.#projections, component + 1);
+    return (this.#projections[component] ||= this.project(component) + 1) - 1;
   }
 
   /** Returns the result for the state that begins at `states[start]`. */

@@ -13,6 +13,7 @@ export class InvariantChecker<LocalState, Shared, Observation, SharedObservation
   readonly #observations = new Interner<Observation>(JSON.stringify);
   readonly #sharedObservations = new Interner<SharedObservation>(JSON.stringify);
   readonly #states: ProjectionCache;
+  readonly #checksSteps: boolean;
   readonly #steps = new PairCache((before, after) => this.#evaluateStep(before, after));
 
   constructor(
@@ -23,6 +24,7 @@ export class InvariantChecker<LocalState, Shared, Observation, SharedObservation
     if (properties.length > maxProperties)
       throw new Error(`a search supports at most ${maxProperties} properties`);
     this.relevant = properties.map(() => 0);
+    this.#checksSteps = properties.some(({ checkTransition }) => checkTransition !== null);
     const internObservation = (id: number): number =>
       components.isShared(id)
         ? this.#sharedObservations.idOf(observeShared(components.sharedOf(id)))
@@ -43,7 +45,7 @@ export class InvariantChecker<LocalState, Shared, Observation, SharedObservation
 
   /** Returns the bit set of properties that a change of one local state violates. */
   checkStep(before: number, after: number): number {
-    if (this.properties.length === 0) return 0;
+    if (!this.#checksSteps) return 0;
     const [from, to] = [this.#states.projectionOf(before), this.#states.projectionOf(after)];
     return from === to ? 0 : this.#steps.get(from, to);
   }
