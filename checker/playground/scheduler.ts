@@ -12,10 +12,10 @@
 
 import { isEqual, sortBy } from "es-toolkit";
 
-import { toNodeInput } from "#checker/core/variant-steps/recover-call.ts";
 import type { Random } from "#checker/methods/random.ts";
 import { computeExpiryChance } from "#checker/methods/simulation/steps.ts";
 import type { ClusterAction } from "#model/cluster/actions.ts";
+import { toRaftInput } from "#model/cluster/apply-action.ts";
 import type { Member } from "#model/cluster/member.ts";
 import type { ClusterStep } from "#model/cluster/path.ts";
 import type { ClusterState, ClusterTransitionSystem } from "#model/cluster/system.ts";
@@ -158,7 +158,9 @@ class Scheduler {
 
   /** Draws the index of one of an action's outcomes, each with its probability. */
   #drawOutcome({ node }: Member, action: ClusterAction, fires: boolean): number {
-    const input = toNodeInput(action);
+    // Saved links depend on which actions take a random number.
+    if (action.kind === "stopFaults" || action.kind === "reportSnapshot") return 0;
+    const input = toRaftInput(action, node);
     if (input === null) return 0;
     const outcomes = this.cluster.steps.outcomes(
       node,

@@ -8,7 +8,7 @@ import { isPlainObject, omit, pick, union } from "es-toolkit";
 
 import { findModule } from "#model/cluster/variants/variant-modules.ts";
 import { toStoredState } from "#model/raft/disk.ts";
-import type { RaftStepResult } from "#model/raft/inputs.ts";
+import type { RaftStepResult, StepFunctionCall } from "#model/raft/inputs.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { nameMembers } from "#traces/format/member-names.ts";
@@ -22,7 +22,6 @@ import {
 } from "#traces/render/values.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
 import { comparedNodeFields } from "./compare-steps.ts";
-import type { StepFunctionCall } from "./step-call.ts";
 
 interface Difference {
   readonly field: string;

@@ -11,12 +11,13 @@ import type { ClusterStep } from "#model/cluster/path.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
 import { versionField } from "#model/cluster/variants/upgrades.ts";
 import { isRollout } from "#model/cluster/variants/variant-modules.ts";
+import type { StepFunctionCall } from "#model/raft/inputs.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
 import { listDifferences } from "./compare-steps.ts";
 import { describeDifferences, describeOwnState, findDeclaredOwn } from "./describe-differences.ts";
 import { findStepCall, type StepWithCall } from "./recover-call.ts";
-import type { StepFunctionCall, VariantSteps } from "./step-call.ts";
+import type { VariantSteps } from "./step-call.ts";
 
 /** Marks the trace of a path from the initial state of `cluster`. */
 export function markDifferencesOnPath(

@@ -8,15 +8,14 @@
 
 import { isEqual, omit, sortBy } from "es-toolkit";
 
-import type { ClusterAction } from "#model/cluster/actions.ts";
+import { toRaftInput } from "#model/cluster/apply-action.ts";
 import { listRestartStates } from "#model/cluster/faults/power-loss.ts";
 import type { ClusterStep } from "#model/cluster/path.ts";
 import { findModule } from "#model/cluster/variants/variant-modules.ts";
-import type { InputWithoutTimeoutDraws } from "#model/raft/inputs.ts";
+import type { ConcreteTimeoutStepFunction, StepFunctionCall } from "#model/raft/inputs.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
-import type { ConcreteTimeoutStepFunction, StepFunctionCall } from "./step-call.ts";
 import { callStepForAllTimeouts } from "./timeouts.ts";
 
 /** A step with its call. A step such as a crash calls no step function. */
@@ -32,10 +31,10 @@ export function findStepCall(
   rules: RaftRules,
   step: ConcreteTimeoutStepFunction,
 ): StepWithCall {
-  const input = toNodeInput(action);
+  let { node } = before.localStates[action.member - 1]!;
+  const input = action.kind === "stopFaults" ? null : toRaftInput(action, node);
   if (input === null) return {};
 
-  let { node } = before.localStates[action.member - 1]!;
   // A restart begins with what has reached the disk.
   if (action.kind === "restart") node = listRestartStates(node, rules)[action.writes ?? 0]!;
   const reached = after.localStates[action.member - 1]!.node;
@@ -67,33 +66,4 @@ export function findStepCall(
 function withoutOwnState(call: StepFunctionCall): StepFunctionCall {
   const node: NodeState = omit(call.result.node, ["own"]);
   return { ...call, result: { ...call.result, node } };
-}
-
-/** Returns the input that an action gives to its member's step, or null if it has none of its own. */
-export function toNodeInput(action: ClusterAction): InputWithoutTimeoutDraws | null {
-  switch (action.kind) {
-    case "tick":
-    case "advance":
-      return { kind: "tick", fires: false };
-    case "deliver":
-    case "duplicate":
-      return { kind: "deliver", message: action.message };
-    case "propose":
-    case "resumeApply":
-      return { kind: action.kind };
-    case "change":
-      return { kind: "propose", change: action.change };
-    case "transfer":
-      return { kind: "transferLeader", to: action.to };
-    case "input":
-    case "notice":
-      return { ...omit(action, ["member", "draws"]), kind: "input" };
-    case "read":
-    case "retryRead":
-      return { kind: "readIndex", context: action.context };
-    case "restart":
-      return omit(action, ["member", "draws", "writes"]);
-    default:
-      return null;
-  }
 }

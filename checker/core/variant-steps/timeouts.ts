@@ -12,16 +12,18 @@
 import { maxDraws } from "#model/cluster/keys/step-cache.ts";
 import { listDrawnNodes, mergeDrawnNodes } from "#model/cluster/timers/open-timeouts.ts";
 import type { TimeoutDrawOutcome } from "#model/cluster/variants/variant-modules.ts";
-import { withTimeoutDraws, withNode, type InputWithoutTimeoutDraws } from "#model/raft/inputs.ts";
+import {
+  withTimeoutDraws,
+  withNode,
+  type InputWithoutTimeoutDraws,
+  type ConcreteTimeoutStepFunction,
+  type StepFunctionCall,
+} from "#model/raft/inputs.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import { copyNode, copyWith, withTimeout } from "#model/raft/update.ts";
 import { groupToMap } from "#traces/util/group.ts";
-import {
-  stepResultKey,
-  type ConcreteTimeoutStepFunction,
-  type StepFunctionCall,
-} from "./step-call.ts";
+import { stepResultKey } from "./step-call.ts";
 
 interface StepCallWithProbability extends StepFunctionCall {
   readonly probability: number;

@@ -7,22 +7,21 @@
  */
 
 import { getVariantSteps } from "#checker/core/variant-steps/loaded-module.ts";
-import { listOwnInputs } from "#model/cluster/requests/own-inputs.ts";
-import { createInitialState } from "#model/cluster/scenarios/initial-state.ts";
-import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
-import { listDrawnNodes } from "#model/cluster/timers/open-timeouts.ts";
+import { drawInitialTimeouts } from "#checker/methods/timeout-draws.ts";
+import { ConcreteCluster } from "#model/cluster/concrete.ts";
+import type { Member } from "#model/cluster/member.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { NodeId } from "#model/raft/ids.ts";
 import { entriesAfter, lastIndex } from "#model/raft/log.ts";
 import { isChangeValid, membershipOf } from "#model/raft/membership.ts";
-import type { NodeState } from "#model/raft/node.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
 import type { FollowerReturn, BenchmarkCase } from "./cases.ts";
-import { measure, reachesMajority, type Outcome } from "./measure.ts";
-import { combineHash, TimedCluster, type Protocol } from "./timed-cluster.ts";
+import { measure, reachesMajority, isRefused, type Outcome } from "./measure.ts";
+import { combineHash, PairedRun, type Protocol } from "./paired-run.ts";
 
 /** A cluster that has settled. */
 interface SettledCluster {
-  readonly cluster: TimedCluster;
+  readonly run: PairedRun;
   /** The member that has each role. */
   readonly membersByRole: readonly NodeId[];
 }
@@ -40,7 +39,7 @@ export class CaseRunner {
   /** The steps of all runs so far. */
   steps = 0;
   readonly #protocol: Protocol;
-  readonly #initial: readonly NodeState[];
+  readonly #initial: readonly Member[];
   readonly #boots = new Map<number, SettledCluster | null>();
 
   /**
@@ -56,23 +55,15 @@ export class CaseRunner {
       omitsReads?: boolean;
     },
   ) {
-    const rules = resolveSetupRules(setup);
-    const { localStates } = createInitialState(rules, setup.scenario, setup.searchConfig);
-    this.#initial = localStates.map(({ node }) => listDrawnNodes(node, rules.electionTick)[0]!);
-
     const steps = getVariantSteps(setup.variant);
-    // Only the checked step gives its results the form that the model's have.
+    // Only the checked step gives its results the form that those of a trace have.
     const step = options.records ? steps.checked : steps.unchecked;
-    this.#protocol = {
-      rules,
-      latency: options.latency,
-      omitsReads: options.omitsReads,
-      notices: rules.members.map((id) => listOwnInputs(rules, id, "notices")),
-      step: (node, input) => {
-        this.steps += 1;
-        return step(node, input, rules);
-      },
-    };
+    const cluster = new ConcreteCluster(setup, (node, input, rules) => {
+      this.steps += 1;
+      return step(node, input, rules);
+    });
+    this.#protocol = { cluster, latency: options.latency, omitsReads: options.omitsReads };
+    this.#initial = drawInitialTimeouts(cluster.initial.localStates, 0, cluster.rules);
   }
 
   /**
@@ -90,13 +81,13 @@ export class CaseRunner {
     const boot = this.#boots.get(bootNumber)!;
     if (boot === null) return null;
 
-    const cluster = boot.cluster.copy(combineHash(this.options.seed, number));
+    const run = boot.run.copy(combineHash(this.options.seed, number));
     const follower = boot.membersByRole[1]!;
-    if (!applyEvent({ ...boot, cluster }, benchmarkCase)) return null;
+    if (!applyEvent({ ...boot, run }, benchmarkCase)) return null;
     if (benchmarkCase.followerReturn !== undefined)
-      bringBack(cluster, follower, benchmarkCase.followerReturn);
-    if (!cluster.nodes.some((node) => reachesMajority(cluster, node))) return null;
-    return { boot, outcome: measure(cluster, benchmarkCase.kind === "transfer" ? follower : null) };
+      bringBack(run, follower, benchmarkCase.followerReturn);
+    if (!run.members.some(({ node }) => reachesMajority(run, node))) return null;
+    return { boot, outcome: measure(run, benchmarkCase.kind === "transfer" ? follower : null) };
   }
 
   /** Tests whether this cluster has never settled in its boots so far, although that of `other` does. */
@@ -110,96 +101,92 @@ export class CaseRunner {
    * never be a follower, as member 1 does in scylladb#30099.
    */
   #boot(number: number): SettledCluster | null {
-    const { members, electionTick } = this.#protocol.rules;
+    const { members, electionTick } = this.#protocol.cluster.rules;
     const { seed, records } = this.options;
-    const cluster = new TimedCluster(this.#protocol, combineHash(seed, number), [...this.#initial]);
-    if (records) cluster.recorded = [];
+    let run = new PairedRun(this.#protocol, combineHash(seed, number), this.#initial);
+    if (records) run.recorded = [];
 
-    const late = members[Math.floor(cluster.random(purposes.late) * members.length)]!;
-    cluster.crash(late);
-    cluster.restart(members.filter((id) => id !== late));
-    while (cluster.elections.length === 0 && cluster.now < maxLateTimeouts * electionTick)
-      cluster.wait(1);
-    cluster.restart([late]);
+    const late = members[Math.floor(run.random(purposes.late) * members.length)]!;
+    run.take({ kind: "crash", member: late });
+    run.restart(members.filter((id) => id !== late));
+    while (run.elections.length === 0 && run.now < maxLateTimeouts * electionTick) run.wait(1);
+    run.restart([late]);
 
     // A fixed wait would always meet a periodic timer in the same part of its period.
-    const settledTicks = (2 + cluster.random(purposes.settled)) * electionTick;
-    const lateBoot = cluster.now;
+    const settledTicks = (2 + run.random(purposes.settled)) * electionTick;
+    const lateBoot = run.now;
     const isSettled = (): boolean =>
-      cluster.now >= Math.max(lateBoot, cluster.elections.at(-1)?.at ?? Infinity) + settledTicks &&
-      cluster.listLeaders().length === 1;
-    for (; !isSettled(); cluster.wait(1))
-      if (cluster.now >= maxBootTimeouts * electionTick) return null;
-    cluster.setClock(2 * maxBootTimeouts * electionTick);
-    cluster.wait(cluster.random(purposes.start));
+      run.now >= Math.max(lateBoot, run.elections.at(-1)?.at ?? Infinity) + settledTicks &&
+      run.listLeaders().length === 1;
+    for (; !isSettled(); run.wait(1)) if (run.now >= maxBootTimeouts * electionTick) return null;
+    run = run.copyAt(2 * maxBootTimeouts * electionTick);
+    run.wait(run.random(purposes.start));
 
-    const [leader] = cluster.listLeaders();
+    const [leader] = run.listLeaders();
     if (leader === undefined) return null;
     const { voters = members } = this.setup.scenario;
-    const rank = (id: NodeId) =>
-      voters.includes(id) ? cluster.random(purposes.membersByRole, id) : 1;
+    const rank = (id: NodeId) => (voters.includes(id) ? run.random(purposes.membersByRole, id) : 1);
     const others = members.filter((id) => id !== leader.id).sort((a, b) => rank(a) - rank(b));
-    return { cluster, membersByRole: [leader.id, ...others] };
+    return { run, membersByRole: [leader.id, ...others] };
   }
 }
 
 /** Returns false if the event cannot happen, as when the leader refuses a membership change. */
 function applyEvent(
-  { cluster, membersByRole }: SettledCluster,
+  { run, membersByRole }: SettledCluster,
   { kind, roles, input }: BenchmarkCase,
 ): boolean {
-  const { rules } = cluster.protocol;
+  const { rules } = run;
   const [member, peer] = roles.map((role) => membersByRole[role]!) as [NodeId, NodeId | undefined];
-  const leader = cluster.nodes[membersByRole[0]! - 1]!;
+  const leader = run.node(membersByRole[0]!);
 
   switch (kind) {
     case "crash":
     case "isolate":
-      cluster[kind](member);
-      return true;
+      return run.take({ kind, member }) !== null;
     case "cut":
-      cluster.cut(member, peer!);
-      return true;
+      return run.take({ kind, member, link: { to: peer!, oneWay: false } }) !== null;
     case "restart":
     case "restartAll":
-      cluster.restart(kind === "restart" ? [member] : rules.members);
+      run.restart(kind === "restart" ? [member] : rules.members);
       return true;
     case "compact":
-      for (const id of rules.members) cluster.compact(id);
+      for (const id of rules.members) run.take({ kind: "compact", member: id });
       return true;
     case "input":
-      return cluster.step(member, kind, { kind, ...input!, ...(peer && { peer }) }) !== null;
+      return run.take({ kind, member, ...input!, ...(peer && { peer }) }) !== null;
     case "write":
-      return cluster.step(leader.id, "propose", { kind: "propose" }) !== null;
+      return run.take({ kind: "propose", member: leader.id }) !== null;
     case "transfer": {
       // A design may refuse transfers. Only one that the leader takes on can fail.
-      const result = cluster.step(leader.id, kind, { kind: "transferLeader", to: member });
-      if (result === null || result.error !== null) return false;
-      return result.sent.length > 0 || !isJsonEqual(result.node, leader);
+      const step = run.take({ kind, member: leader.id, to: member });
+      if (isRefused(step)) return false;
+      return step!.sent.length > 0 || !isJsonEqual(step!.member.node, leader);
     }
     default: {
       const change = { kind, member };
       if (!isChangeValid(membershipOf(leader, rules), change)) return false;
       // If only one of two variants made the change, their clusters would differ in size, and not in quality.
-      const { log } = cluster.step(leader.id, "change", { kind: "propose", change })!.node;
+      const { log } = run.take({ kind: "change", member: leader.id, change })!.member.node;
       return entriesAfter(log, lastIndex(leader.log)).some((entry) => entry.change !== undefined);
     }
   }
 }
 
 /** Lets a follower miss some writes, and then brings it back. */
-function bringBack(cluster: TimedCluster, follower: NodeId, followerReturn: FollowerReturn): void {
+function bringBack(run: PairedRun, follower: NodeId, followerReturn: FollowerReturn): void {
   const [min, max] = followerReturn.timeouts;
-  const timeouts = min + (max - min) * cluster.random(purposes.absence);
-  const ticks = timeouts * cluster.protocol.rules.electionTick;
+  const timeouts = min + (max - min) * run.random(purposes.absence);
+  const ticks = timeouts * run.rules.electionTick;
   // The writes come late, when a leader that needed this follower has noticed its absence.
   const pause = ticks / 8;
-  cluster.wait(ticks - pause * followerReturn.writes);
+  run.wait(ticks - pause * followerReturn.writes);
   for (let left = followerReturn.writes; left > 0; left -= 1) {
-    for (const { id } of cluster.listLeaders()) cluster.step(id, "propose", { kind: "propose" });
-    cluster.wait(pause);
+    for (const { id } of run.listLeaders()) run.take({ kind: "propose", member: id });
+    run.wait(pause);
   }
-  if (followerReturn.compacts) for (const { id } of cluster.listLeaders()) cluster.compact(id);
-  cluster.reconnect();
-  if (followerReturn.restarts) cluster.restart([follower]);
+  if (followerReturn.compacts)
+    for (const { id } of run.listLeaders()) run.take({ kind: "compact", member: id });
+  if (followerReturn.kind === "isolate") run.take({ kind: "heal", member: follower });
+  if (followerReturn.restarts) run.restart([follower]);
 }

@@ -2,7 +2,7 @@
  * Answers "Where is a change worse than its base?". Much harm heals by itself, so that no property sees it: a
  * needless resignation, or a transfer whose target loses. But the base does better in the same situation.
  *
- * So both meet the same cases (cases.ts), with the same luck (timed-cluster.ts). Clients measure each run
+ * So both meet the same cases (cases.ts), with the same luck (paired-run.ts). Clients measure each run
  * (measure.ts), and difference-search.ts decides which differences are real.
  */
 
@@ -21,9 +21,9 @@ import { describeCase, listCases, type Shape, type BenchmarkCase } from "./cases
 import { DifferenceSearch, type ConfirmedDifference } from "./difference-search.ts";
 import { isTime, type Comparison, type Difference } from "./figures.ts";
 import { maxWaitInTimeouts } from "./measure.ts";
-import { recordPanic, recordRun } from "./record-run.ts";
+import { PanicError } from "./paired-run.ts";
+import { recordPanic, recordRun } from "./record-case.ts";
 import { subtract } from "./tally.ts";
-import { PanicError } from "./timed-cluster.ts";
 
 type ComparisonOutcome = { readonly steps: number } & (
   | {

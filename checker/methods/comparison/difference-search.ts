@@ -12,8 +12,8 @@ import type { Limits } from "#checker/core/explore/limits.ts";
 import type { CaseRunner } from "./case-runner.ts";
 import { describeCase, type Shape, type BenchmarkCase } from "./cases.ts";
 import { measures, type Measure } from "./figures.ts";
+import { PanicError } from "./paired-run.ts";
 import { tally, type Pair, type Tally } from "./tally.ts";
-import { PanicError } from "./timed-cluster.ts";
 
 /** A difference that chance does not explain, with the runs that show it. */
 export interface ConfirmedDifference extends Tally {

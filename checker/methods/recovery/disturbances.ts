@@ -77,7 +77,7 @@ export function disturbIdleCluster(run: RandomRun): void {
   const { id: member } = random.pick(run.listRunning());
   const inputs = random.happens(sometimes) ? listOwnInputs(runner.rules, member) : [];
   const draw = run.drawTimeouts();
-  if (inputs.length > 0) run.apply({ kind: "input", input: random.pick(inputs), member, draw });
+  if (inputs.length > 0) run.apply({ kind: "input", ...random.pick(inputs), member, draw });
   else run.apply(drawRestart(member, draw, runner.rules, random));
 
   // A third of the messages that this causes are lost.

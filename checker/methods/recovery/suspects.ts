@@ -16,12 +16,14 @@ import {
 } from "#checker/core/properties/recovery.ts";
 import type { VariantSteps } from "#checker/core/variant-steps/step-call.ts";
 import type { Random } from "#checker/methods/random.ts";
+import { recordFollowed } from "#checker/methods/record-run.ts";
 import { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
 import { ScheduleState } from "#checker/methods/sampling/schedule.ts";
 import type { Failure } from "#checker/methods/sampling/shrinking/candidate.ts";
 import { shrinkFailure } from "#checker/methods/sampling/shrinking/shrink.ts";
 import type { SamplingOptions } from "#checker/methods/sampling/starts.ts";
-import { followSchedule, recordFollowed } from "#checker/methods/sampling/trace.ts";
+import { followSchedule } from "#checker/methods/sampling/trace.ts";
+import { abandonRead } from "#model/cluster/requests/reads.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { attemptRecovery, timeoutsPerAttempt } from "./attempt.ts";
 import { minStableElectionTick } from "./livelocks.ts";
@@ -92,10 +94,8 @@ const suspectTrap = ({ run, goal }: Suspect) =>
  * repeat a lost request. That is no action, so the execution can no longer be recorded.
  */
 function abandonReads(execution: ScheduleState): ScheduleState {
-  const { nodes, reads, history, lastTaken, length } = execution;
-  if (reads === null) return execution;
-  const loops = reads.loops.map((loop) => loop && { count: loop.count, waiting: [] });
-  return new ScheduleState(nodes, { ...reads, loops }, history, lastTaken, length);
+  const { members, clients, clocks, history, lastTaken, length } = execution;
+  return new ScheduleState(members.map(abandonRead), clients, clocks, history, lastTaken, length);
 }
 
 /** Shortens the way into a trap, and records it. Returns null if no trace ends in a trap. */

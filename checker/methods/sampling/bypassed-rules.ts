@@ -12,16 +12,13 @@
 import { memoize } from "es-toolkit";
 
 import { listDifferences } from "#checker/core/variant-steps/compare-steps.ts";
-import type {
-  ConcreteTimeoutStepFunction,
-  VariantSteps,
-} from "#checker/core/variant-steps/step-call.ts";
+import type { VariantSteps } from "#checker/core/variant-steps/step-call.ts";
 import type { SampleScope } from "#checker/methods/scopes.ts";
 import { loadVariantSteps } from "#checker/variants/loading/load.ts";
 import { passingByRule } from "#checker/variants/step/known-rules.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { RaftVariant } from "#model/cluster/variants/variants.ts";
-import type { RaftStepResult } from "#model/raft/inputs.ts";
+import type { ConcreteTimeoutStepFunction, RaftStepResult } from "#model/raft/inputs.ts";
 import { hasLease, type RaftRules } from "#model/raft/rules.ts";
 import { ExecutionSource } from "./execution-source.ts";
 import { FailureCollector } from "./failure-collector.ts";

@@ -13,9 +13,9 @@ import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
 import { rankBySeverity, clientVisibleInvariants } from "#checker/core/properties/properties.ts";
 import {
   VariantModuleContractError,
-  type ConcreteTimeoutStepFunction,
   type VariantSteps,
 } from "#checker/core/variant-steps/step-call.ts";
+import type { ConcreteTimeoutStepFunction } from "#model/raft/inputs.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { ScheduleRunner } from "./runner.ts";
 import type { Failure } from "./shrinking/candidate.ts";
@@ -34,7 +34,7 @@ interface Violation extends Failure {
 }
 
 export interface RecordedViolation {
-  /** The invariants that the shrunk execution violates in the exact model. */
+  /** The invariants that the shrunk execution violates in its trace. */
   readonly counterexamples: Map<ClusterInvariant, Trace>;
   /** A user's invariant that it violates only as the search sees its states (see user-invariants.ts). */
   readonly unconfirmed: ClusterInvariant | null;

@@ -6,6 +6,7 @@
  * So the runner treats these steps as not enabled, unless its start has `meetsKnownBugs`.
  */
 
+import type { MemberAction } from "#model/cluster/actions.ts";
 import { findVersionRules } from "#model/cluster/variants/variant-modules.ts";
 import { noTerm } from "#model/raft/ids.ts";
 import type { InputWithoutTimeoutDraws, RaftStepResult } from "#model/raft/inputs.ts";
@@ -13,7 +14,6 @@ import { listUnappliedConfChanges, votersOf } from "#model/raft/membership.ts";
 import type { Message } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
-import type { ScheduleAction } from "./schedule.ts";
 
 /**
  * Tests whether a message forwards a read to the leader. If one is duplicated, etcd can serve a stale read,
@@ -27,12 +27,11 @@ export const forwardsRead = ({ type, term, context }: Message): boolean =>
  * behind. etcd takes "one voter" to mean the leader, and answers without asking anyone.
  */
 export function readsAtRemovedLeader(
-  action: ScheduleAction,
+  action: MemberAction,
   node: NodeState,
   rules: RaftRules,
 ): boolean {
-  const isRead =
-    action.kind === "read" || (action.kind === "deliver" && forwardsRead(action.message));
+  const isRead = "context" in action || (action.kind === "deliver" && forwardsRead(action.message));
   if (!isRead || node.role !== "leader" || !hasEtcdMembership(node)) return false;
   const voters = votersOf(node, rules);
   return voters.length === 1 && voters[0] !== node.id;
@@ -56,6 +55,10 @@ export function campaignsBeforeApplying(
   const hasCampaigned = node.term === input.message.term + 1;
   return isTransfer && hasCampaigned && listUnappliedConfChanges(node).length > 0;
 }
+
+/** Tests whether a follower gets a forwarded request for a transfer. etcd panics if it forwards that again. */
+export const forwardsTransferAgain = (action: MemberAction, { role }: NodeState): boolean =>
+  action.kind === "deliver" && action.message.type === "MsgTransferLeader" && role === "follower";
 
 /** In etcd, a change counts once it is applied. A node has `membership` only if it counts once appended. */
 const hasEtcdMembership = (node: NodeState): boolean => node.membership === undefined;

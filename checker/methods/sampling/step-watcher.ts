@@ -8,12 +8,12 @@
  */
 
 import { listDifferences } from "#checker/core/variant-steps/compare-steps.ts";
+import type { VariantSteps } from "#checker/core/variant-steps/step-call.ts";
 import type {
   ConcreteTimeoutStepFunction,
   StepFunctionCall,
-  VariantSteps,
-} from "#checker/core/variant-steps/step-call.ts";
-import type { RaftStepResult } from "#model/raft/inputs.ts";
+  RaftStepResult,
+} from "#model/raft/inputs.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
 import { isRare } from "./nemesis/network.ts";

@@ -83,9 +83,9 @@ export function tryStaleRead(nemesis: Nemesis, observer: Observer): Nemesis | nu
 }
 
 /** Picks a member that knows a leader but has missed a commit, preferably a leader. Often it picks none. */
-function pickStaleReader({ random, execution: { nodes, reads } }: Nemesis): NodeState | null {
-  if (reads === null) return null;
-  const { committed } = reads.clients;
+function pickStaleReader({ random, execution: { nodes, clients } }: Nemesis): NodeState | null {
+  if (clients === undefined) return null;
+  const { committed } = clients;
   const stale = nodes.filter(({ commit, lead }) => lead !== noNode && commit < committed);
   if (stale.length === 0) return null;
 
@@ -101,8 +101,8 @@ function pickStaleReader({ random, execution: { nodes, reads } }: Nemesis): Node
  */
 export function tryMinorityRead(nemesis: Nemesis, observer: Observer): Nemesis | null {
   const { random } = nemesis;
-  const { nodes, reads } = nemesis.execution;
-  if (reads === null) return null;
+  const { nodes, clients } = nemesis.execution;
+  if (clients === undefined) return null;
   const { id, lead } = random.pick(nodes);
   if (nodes[lead - 1]?.role !== "leader") return null;
 
@@ -125,7 +125,7 @@ function readWithout(trial: Nemesis, reader: NodeId, group: readonly NodeId[]): 
   trial.network.delayPending();
   trial.act("read", reader);
   trial.flush(({ to }) => !group.includes(to), 4 * trial.rules.members.length);
-  const loop = trial.execution.reads?.loops[reader - 1];
+  const loop = trial.execution.members[reader - 1]!.serverReads;
   return loop !== undefined && listOpenRequests(loop).length === 0;
 }
 

@@ -9,10 +9,10 @@
 
 import { isPlainObject } from "es-toolkit";
 
-import type { StepFunctionCall } from "#checker/core/variant-steps/step-call.ts";
 import { HelperCallError } from "#checker/variants/step/helper-calls.ts";
 import type { ModuleDeclarations, ModuleStep } from "#checker/variants/types.ts";
 import { applyStall, syncPoints, withoutDisk, type Storage } from "#model/raft/disk.ts";
+import type { StepFunctionCall } from "#model/raft/inputs.ts";
 import { lastIndex } from "#model/raft/log.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import { copyNode, copyWith } from "#model/raft/update.ts";

@@ -13,7 +13,7 @@ import type { AnyNode } from "acorn";
 import { findNodeAfter } from "acorn-walk";
 import { attempt } from "es-toolkit";
 
-import type { StepFunctionCall } from "#checker/core/variant-steps/step-call.ts";
+import type { StepFunctionCall } from "#model/raft/inputs.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { isNamed, parseCode, parseFunction } from "./syntax.ts";
 

@@ -9,10 +9,6 @@
 
 import { pick } from "es-toolkit";
 
-import type {
-  ConcreteTimeoutStepFunction,
-  InputWithChosenTimeouts,
-} from "#checker/core/variant-steps/step-call.ts";
 import { withStorage } from "#checker/variants/declarations/storage.ts";
 import { update } from "#checker/variants/helpers.ts";
 import { findMutantStep, mutantVariants } from "#checker/variants/mutants.ts";
@@ -27,10 +23,14 @@ import type {
   ModuleStep,
   VariantModule,
 } from "#checker/variants/types.ts";
-import { clearedVolatileState } from "#model/cluster/member-transition.ts";
+import { clearedVolatileState } from "#model/cluster/faults/crash.ts";
 import { supports } from "#model/cluster/variants/unsupported.ts";
 import { memoizeByObject } from "#model/memoize.ts";
-import type { RaftStepResult } from "#model/raft/inputs.ts";
+import type {
+  ConcreteTimeoutStepFunction,
+  InputWithChosenTimeouts,
+  RaftStepResult,
+} from "#model/raft/inputs.ts";
 import type { NodeState, VariantModuleState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import { copyNode } from "#model/raft/update.ts";

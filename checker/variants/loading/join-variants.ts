@@ -15,11 +15,7 @@ import {
   resolveModule,
   type LoadedModule,
 } from "#checker/core/variant-steps/loaded-module.ts";
-import {
-  VariantModuleContractError,
-  type ConcreteTimeoutStepFunction as Step,
-  type InputWithChosenTimeouts as Input,
-} from "#checker/core/variant-steps/step-call.ts";
+import { VariantModuleContractError } from "#checker/core/variant-steps/step-call.ts";
 import { runWithoutCoverage } from "#checker/variants/coverage/coverage.ts";
 import { createCheckedVariantTransitions } from "#checker/variants/step/audited-transitions.ts";
 import { stepWithBoundedTimer } from "#checker/variants/step/base-step.ts";
@@ -34,7 +30,11 @@ import { versionField, versionOf, type Version } from "#model/cluster/variants/u
 import type { ModuleStart } from "#model/cluster/variants/variant-modules.ts";
 import type { RaftVariant, Rollout } from "#model/cluster/variants/variants.ts";
 import { memoizeByObject } from "#model/memoize.ts";
-import { stepWithoutOutput } from "#model/raft/inputs.ts";
+import {
+  stepWithoutOutput,
+  type ConcreteTimeoutStepFunction as Step,
+  type InputWithChosenTimeouts as Input,
+} from "#model/raft/inputs.ts";
 import type { NodeState, VariantModuleState } from "#model/raft/node.ts";
 import { quorumSize } from "#model/raft/quorum.ts";
 import { listDifferingRules, type RaftRules, type VersionRules } from "#model/raft/rules.ts";

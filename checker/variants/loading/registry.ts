@@ -12,7 +12,6 @@ import {
   describeFirstDifference,
   VariantModuleContractError,
   type VariantSteps,
-  type StepFunctionCall,
 } from "#checker/core/variant-steps/step-call.ts";
 import { runWithoutCoverage } from "#checker/variants/coverage/coverage.ts";
 import type { ModuleStatement } from "#checker/variants/coverage/instrument.ts";
@@ -30,6 +29,7 @@ import {
 import { createVariantSteps } from "#checker/variants/step/unchecked-step.ts";
 import type { CompleteModule } from "#checker/variants/types.ts";
 import type { RaftVariant } from "#model/cluster/variants/variants.ts";
+import type { StepFunctionCall } from "#model/raft/inputs.ts";
 import type { VariantModuleState } from "#model/raft/node.ts";
 import { pickDefined } from "#traces/util/pick-defined.ts";
 import { createCheckedStart } from "./checked-start.ts";

@@ -12,8 +12,6 @@ import {
   VariantModuleContractError,
   describeFirstDifference,
   isSameStepResult,
-  type ConcreteTimeoutStepFunction,
-  type StepFunctionCall,
 } from "#checker/core/variant-steps/step-call.ts";
 import {
   callStepForAllTimeouts,
@@ -33,6 +31,7 @@ import type {
   BranchOptions,
 } from "#model/cluster/variants/variant-modules.ts";
 import { createNumbering, memoizeByObject } from "#model/memoize.ts";
+import type { ConcreteTimeoutStepFunction, StepFunctionCall } from "#model/raft/inputs.ts";
 import { auditTermNormalization, type AuditedModule } from "./normalization-audit.ts";
 import { isRaftEventFormattable } from "./result-schema.ts";
 

@@ -3,12 +3,13 @@
  * `own`, and the election timer does not count forever.
  */
 
-import type {
-  ConcreteTimeoutStepFunction,
-  InputWithChosenTimeouts,
-  StepFunctionCall,
-} from "#checker/core/variant-steps/step-call.ts";
-import { withNode, type RaftStepResult } from "#model/raft/inputs.ts";
+import {
+  withNode,
+  type ConcreteTimeoutStepFunction,
+  type InputWithChosenTimeouts,
+  type StepFunctionCall,
+  type RaftStepResult,
+} from "#model/raft/inputs.ts";
 import type { NodeState, VariantModuleState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import { stepNodeUnfrozen } from "#model/raft/step.ts";

@@ -16,9 +16,6 @@ import {
 import {
   stepResultKey,
   VariantModuleContractError,
-  type ConcreteTimeoutStepFunction,
-  type InputWithChosenTimeouts,
-  type StepFunctionCall,
 } from "#checker/core/variant-steps/step-call.ts";
 import {
   getCurrentCoverage,
@@ -28,7 +25,12 @@ import {
 import { findUndeclaredName } from "#checker/variants/declarations/declarations.ts";
 import { formatThrownValue } from "#checker/variants/loading/evaluate.ts";
 import type { CompleteModule } from "#checker/variants/types.ts";
-import type { RaftStepResult } from "#model/raft/inputs.ts";
+import type {
+  ConcreteTimeoutStepFunction,
+  InputWithChosenTimeouts,
+  StepFunctionCall,
+  RaftStepResult,
+} from "#model/raft/inputs.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import { withOwn } from "#model/raft/update.ts";

@@ -15,7 +15,6 @@
  * for the split.
  */
 
-import type { StepFunctionCall } from "#checker/core/variant-steps/step-call.ts";
 import {
   createOffsetPreservingRenumbering,
   listDistinctNumbersInFields,
@@ -24,6 +23,7 @@ import {
   termFieldNames,
 } from "#model/cluster/keys/numbered-fields.ts";
 import { asLogIndex, asTerm, noTerm, type LogIndex, type Term } from "#model/raft/ids.ts";
+import type { StepFunctionCall } from "#model/raft/inputs.ts";
 import type { Message } from "#model/raft/message.ts";
 import type { LogEntryRun, NodeState } from "#model/raft/node.ts";
 import { isMergedTerm } from "#model/reductions/dead-terms.ts";

@@ -16,15 +16,14 @@
  * computes, or on a combination of several values.
  */
 
-import {
-  isSameStepResult,
-  TermNormalizationError,
-  type ConcreteTimeoutStepFunction,
-  type StepFunctionCall,
-} from "#checker/core/variant-steps/step-call.ts";
+import { isSameStepResult, TermNormalizationError } from "#checker/core/variant-steps/step-call.ts";
 import { classifyOwnField } from "#model/cluster/keys/numbered-fields.ts";
 import { noTerm } from "#model/raft/ids.ts";
-import type { RaftStepResult } from "#model/raft/inputs.ts";
+import type {
+  ConcreteTimeoutStepFunction,
+  StepFunctionCall,
+  RaftStepResult,
+} from "#model/raft/inputs.ts";
 import type { Message } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import { findJsonDifference } from "#traces/util/json-diff.ts";

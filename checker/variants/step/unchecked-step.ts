@@ -6,13 +6,13 @@
  * `own` even at the declared value, with its fields in any order, and its `drawn` means nothing.
  */
 
+import type { VariantSteps } from "#checker/core/variant-steps/step-call.ts";
+import type { CompleteModule } from "#checker/variants/types.ts";
 import type {
   ConcreteTimeoutStepFunction,
   StepFunctionCall,
-  VariantSteps,
-} from "#checker/core/variant-steps/step-call.ts";
-import type { CompleteModule } from "#checker/variants/types.ts";
-import type { RaftStepResult } from "#model/raft/inputs.ts";
+  RaftStepResult,
+} from "#model/raft/inputs.ts";
 import { mergeEntryRuns } from "#model/raft/log.ts";
 import type { NodeState, VariantModuleState } from "#model/raft/node.ts";
 import { copyNode, withOwn } from "#model/raft/update.ts";

@@ -6,8 +6,7 @@
  * search watches which ones a call reads, and varies only those.
  */
 
-import type { InputWithChosenTimeouts } from "#checker/core/variant-steps/step-call.ts";
-import { withTimeoutDraws } from "#model/raft/inputs.ts";
+import { withTimeoutDraws, type InputWithChosenTimeouts } from "#model/raft/inputs.ts";
 
 export interface WatchedInput {
   /**

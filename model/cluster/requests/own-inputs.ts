@@ -12,6 +12,7 @@
 
 import { isEqual } from "es-toolkit";
 
+import { isResponsive } from "#model/cluster/apply-action.ts";
 import {
   applyDetectorEffect,
   listCuts,
@@ -19,12 +20,12 @@ import {
   type DetectorEffect,
   type Notice,
 } from "#model/cluster/faults/failure-detector.ts";
-import { awaitsDisk } from "#model/cluster/faults/power-loss.ts";
 import { nodeStateKey } from "#model/cluster/keys/state-keys.ts";
 import { extendEffect, type ModelMemberTransition } from "#model/cluster/member-transition.ts";
 import { isLinkUp, type Member } from "#model/cluster/member.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
-import { expandStep, type TransitionContext } from "#model/cluster/transition-context.ts";
+import { enable, type TransitionContext } from "#model/cluster/transition-context.ts";
+import { expandAction } from "#model/cluster/transitions.ts";
 import { findModule } from "#model/cluster/variants/variant-modules.ts";
 import type { NodeId } from "#model/raft/ids.ts";
 import type { OwnInput } from "#model/raft/inputs.ts";
@@ -81,13 +82,12 @@ function listFaultyInputs(
   rules: RaftRules,
   context: TransitionContext,
 ): ModelMemberTransition[] {
-  if (!canTakeInput(member) || !context.hasBudget("inputs")) return [];
+  if (!isResponsive(member) || !context.hasBudget("inputs")) return [];
 
   const { id } = member.node;
-  return listOwnInputs(rules, id).flatMap((input) => {
-    const action = { kind: "input", member: id, ...input } as const;
-    return expandStep(member, { kind: "input", ...input }, action, { spends: "inputs" }, context);
-  });
+  return listOwnInputs(rules, id).flatMap((input) =>
+    expandAction(member, enable({ kind: "input", member: id, ...input }, "inputs"), context),
+  );
 }
 
 /** A notice, and the steps in which its member gets it as a true one. */
@@ -102,18 +102,11 @@ function listEffectiveNotices(
   rules: RaftRules,
   context: TransitionContext,
 ): NoticeWithSteps[] {
-  if (!canTakeInput(member)) return [];
+  if (!isResponsive(member)) return [];
 
   const { id } = member.node;
   return listOwnInputs(rules, id, "notices").flatMap((input, position) => {
-    const action = { kind: "notice", member: id, ...input } as const;
-    const steps = expandStep(
-      member,
-      { kind: "input", ...input },
-      action,
-      { spends: null },
-      context,
-    );
+    const steps = expandAction(member, enable({ kind: "notice", member: id, ...input }), context);
     if (!steps.some((step) => hasEffect(step, member))) return [];
 
     const peer = input.peer!;
@@ -125,9 +118,6 @@ function listEffectiveNotices(
     };
   });
 }
-
-const canTakeInput = ({ up, advancing, paused, node }: Member): boolean =>
-  up && !advancing && paused === undefined && !awaitsDisk(node);
 
 const hasEffect = ({ localState, sent, readStates }: ModelMemberTransition, before: Member) =>
   !localState.up ||

@@ -18,8 +18,8 @@
 
 import { minBy } from "es-toolkit";
 
+import type { MemberAction, ClusterAction } from "#model/cluster/actions.ts";
 import type { ClientReadEffect } from "#model/cluster/environment.ts";
-import { type ModelMemberTransition, extendEffect } from "#model/cluster/member-transition.ts";
 import {
   copyMember,
   knowsLeader,
@@ -28,14 +28,8 @@ import {
 } from "#model/cluster/member.ts";
 import { isUserModule } from "#model/cluster/variants/variant-modules.ts";
 import { noNode, type LogIndex } from "#model/raft/ids.ts";
+import type { ReadIndexResult } from "#model/raft/inputs.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
-
-/** A ReadIndex request that a server can send, and the member's state after sending it. */
-export interface ServerReadRequest {
-  readonly kind: "read" | "retryRead";
-  readonly context: string;
-  readonly member: Member;
-}
 
 const noServerReads: ReadIndexLoopState = { count: 0, waiting: [] };
 
@@ -44,32 +38,43 @@ export const listOpenRequests = ({ waiting, late } = noServerReads): readonly st
   late ?? waiting;
 
 /**
- * Returns the next ReadIndex request that the server can send, or null if it cannot send one. At
+ * Returns the action in which a server sends its next ReadIndex request, or null if it cannot send one. At
  * most one read is pending at a time.
  */
-export function createNextReadIndexRequest(
+export function findNextRead(
   member: Member,
   { repeatedRead, module }: RaftRules,
-): ServerReadRequest | null {
+): MemberAction | null {
   const { node, serverReads = noServerReads } = member;
-  const { count, waiting } = serverReads;
-  const [first] = waiting;
+  const [first] = serverReads.waiting;
   const isRetry = first !== undefined;
   // A variant module may serve a request that the library would drop.
   const maySend = module !== undefined || knowsLeader(node);
   if (!maySend || (isRetry && repeatedRead === "none")) return null;
   const keepsId = isRetry && repeatedRead === "sameId";
-  const context = keepsId ? first : `${node.id}.${count + 1}`;
-  const after = keepsId ? serverReads : { count: count + 1, waiting: [...waiting, context] };
-  return {
-    kind: isRetry ? "retryRead" : "read",
-    context,
-    member: copyMember(member, { serverReads: after }),
-  };
+  const context = keepsId ? first : `${node.id}.${serverReads.count + 1}`;
+  return { kind: isRetry ? "retryRead" : "read", member: node.id, context };
 }
 
+/** Returns a member whose server waits for the answer to a request that it is about to send. */
+export function awaitReadIndex(member: Member, context: string): Member {
+  const { count, waiting } = member.serverReads ?? noServerReads;
+  if (waiting.includes(context)) return member;
+  return copyMember(member, { serverReads: { count: count + 1, waiting: [...waiting, context] } });
+}
+
+/** Returns a member whose client has given up on its read. */
+export const abandonRead = (member: Member): Member =>
+  member.serverReads === undefined
+    ? member
+    : copyMember(member, { serverReads: { count: member.serverReads.count, waiting: [] } });
+
 /** What the read loop sees of a step. */
-type ReadStep = Pick<ModelMemberTransition, "localState" | "kind" | "readStates">;
+interface ReadStep {
+  readonly kind: ClusterAction["kind"];
+  readonly localState: Member;
+  readonly readStates?: readonly ReadIndexResult[] | undefined;
+}
 
 /**
  * Advances a server's read loop after a step.
@@ -107,40 +112,9 @@ export function advanceReadLoop(
 
 /** Returns the lowest index among the answers to open requests, or null if there is no such answer. */
 function findLowestAnswer(
-  answers: NonNullable<ReadStep["readStates"]>,
+  answers: readonly ReadIndexResult[],
   open: readonly string[],
 ): LogIndex | null {
   const awaited = answers.filter(({ context }) => open.includes(context));
   return minBy(awaited, ({ index }) => index)?.index ?? null;
-}
-
-/**
- * Adds to a transition its effect on the server's read state and on clients.
- *
- * @param alwaysAttachesEffect - Attaches a shared effect even to transitions that clients cannot
- *   observe, so that the environment can disable every step once all reads have finished.
- */
-export function attachClientReadEffect(
-  transition: ModelMemberTransition,
-  before: Member,
-  rules: RaftRules,
-  alwaysAttachesEffect: boolean,
-): ModelMemberTransition {
-  const { next, read } = advanceReadLoop(before, transition, rules);
-  const advanced = { ...transition, localState: next };
-  const hasEffect = alwaysAttachesEffect || changesClients(read, before);
-  return hasEffect ? extendEffect(advanced, { read }) : advanced;
-}
-
-/**
- * Tests whether a step is visible to clients. A step is visible if it advances the commit index,
- * starts a read or finishes a read.
- */
-function changesClients(
-  { committed, isInvoked, isFinished }: ClientReadEffect,
-  before: Member,
-): boolean {
-  const { node, serverReads } = before;
-  const wasWaiting = listOpenRequests(serverReads).length > 0;
-  return committed > node.commit || isInvoked || (wasWaiting && isFinished);
 }

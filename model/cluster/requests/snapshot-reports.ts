@@ -10,10 +10,16 @@
  * unbounded skew, a scenario with compactions allows a report at any time.
  */
 
+import { omit } from "es-toolkit";
+
+import type { ClusterAction, MemberAction } from "#model/cluster/actions.ts";
 import type { NetworkModel } from "#model/cluster/config.ts";
-import type { ModelMemberTransition } from "#model/cluster/member-transition.ts";
-import type { Member } from "#model/cluster/member.ts";
-import { expandStep, type TransitionContext } from "#model/cluster/transition-context.ts";
+import { copyMember, type Member } from "#model/cluster/member.ts";
+import {
+  enable,
+  type TransitionContext,
+  type EnabledAction,
+} from "#model/cluster/transition-context.ts";
 import type { NodeId } from "#model/raft/ids.ts";
 import type { Message } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
@@ -39,43 +45,42 @@ export const listSnapshotStatusMessages = (node: NodeState): Message[] =>
       [true, false].map((hasFailed) => createSnapshotStatusMessage(node, id, hasFailed)),
     );
 
-/** Updates `snapshotTicks` in the member's state after a transition. */
+/** What a leader's wait for a snapshot depends on in a step. */
+interface SnapshotStep {
+  readonly kind: ClusterAction["kind"];
+  readonly localState: Member;
+  readonly sent: readonly Message[];
+}
+
+/** Returns the member after a step, with `snapshotTicks` updated. */
 export function countSnapshotTicks(
-  transition: ModelMemberTransition,
+  { localState, kind, sent }: SnapshotStep,
   { delay, skew }: NetworkModel,
-): ModelMemberTransition {
-  const { localState, kind, sent } = transition;
-  if (typeof delay !== "number" || skew === "async") return transition;
+): Member {
+  if (typeof delay !== "number" || skew === "async") return localState;
   const isWaiting =
     localState.node.progress.some(({ state }) => state === "snapshot") &&
     !sent.some(({ type }) => type === "MsgSnap");
-  const { snapshotTicks: before = 0, ...others } = localState;
+  const before = localState.snapshotTicks ?? 0;
   const isCounted = kind === "tick" && before <= 2 * (skew + delay);
-  const snapshotTicks = isWaiting ? before + Number(isCounted) : 0;
-  if (snapshotTicks === before) return transition;
-  return { ...transition, localState: snapshotTicks === 0 ? others : { ...others, snapshotTicks } };
+  const ticks = isWaiting ? before + Number(isCounted) : 0;
+  if (ticks === before) return localState;
+  return ticks === 0
+    ? omit(localState, ["snapshotTicks"])
+    : copyMember(localState, { snapshotTicks: ticks });
 }
 
 /** Lists the reports that the transfer of a snapshot to member `to` has failed, or has succeeded. */
-export function listSnapshotReports(
-  member: Member,
-  to: NodeId,
-  context: TransitionContext,
-): ModelMemberTransition[] {
-  return [true, false].flatMap((hasFailed) => {
-    const message = createSnapshotStatusMessage(member.node, to, hasFailed);
-    const action = { kind: "reportSnapshot", member: member.node.id, to, hasFailed } as const;
-    return expandStep(member, { kind: "deliver", message }, action, { clock: "waits" }, context);
-  });
-}
+export const listSnapshotReports = (member: NodeId, to: NodeId): MemberAction[] =>
+  [true, false].map((hasFailed) => ({ kind: "reportSnapshot", member, to, hasFailed }));
 
 /** Lists the reports that may come at any time because, with unbounded skew, none is ever overdue. */
 export function listUntimedSnapshotReports(
-  member: Member,
-  context: TransitionContext,
-): ModelMemberTransition[] {
-  if (!context.hasBudget("compactions") || context.searchConfig.network.skew !== "async") return [];
-  return member.node.progress
-    .filter(({ state }) => state === "snapshot")
-    .flatMap(({ id }) => listSnapshotReports(member, id, context));
+  { node }: Member,
+  { hasBudget, searchConfig }: TransitionContext,
+): EnabledAction[] {
+  if (!hasBudget("compactions") || searchConfig.network.skew !== "async") return [];
+  return node.progress
+    .flatMap(({ id }) => listSnapshotReports(node.id, id))
+    .map((action) => enable(action));
 }

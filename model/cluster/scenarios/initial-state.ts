@@ -12,7 +12,8 @@
 
 import type { SearchConfig } from "#model/cluster/config.ts";
 import { createInitialEnvironment } from "#model/cluster/environment.ts";
-import { appliesOwnRemoval, stopMember } from "#model/cluster/member-transition.ts";
+import { stopMember } from "#model/cluster/faults/crash.ts";
+import { appliesOwnRemoval } from "#model/cluster/member-transition.ts";
 import { createMember, setLinkBroken, type Member } from "#model/cluster/member.ts";
 import type { ClusterState } from "#model/cluster/system.ts";
 import { supports } from "#model/cluster/variants/unsupported.ts";
@@ -47,6 +48,7 @@ import {
   resolveMemberRules,
   scenarioHasMembershipChanges,
   startsWithNewMember,
+  stopsIfRemoved,
   type MemberSpec,
   type Scenario,
 } from "./scenarios.ts";
@@ -138,8 +140,9 @@ function createInitialMember(id: NodeId, cluster: ClusterSpec, rules: RaftRules)
   const node = addModuleState(takeRole(follower, spec, cluster.specs, rules), spec, rules);
   const member = { ...createMember(node), isolated: spec.condition === "isolated" };
 
-  const stopsOnceRemoved = cluster.scenario.removedMembers !== "keep-running";
-  const isDown = spec.condition === "down" || (stopsOnceRemoved && isRemoved(follower, log, rules));
+  const isDown =
+    spec.condition === "down" ||
+    (stopsIfRemoved(cluster.scenario) && isRemoved(follower, log, rules));
   return isDown ? stopMember(member, rules) : member;
 }
 

@@ -165,6 +165,10 @@ export const scenarioHasMembershipChanges = ({
   (cluster.length === 0 && start === "competing-changes") ||
   cluster.some(({ log }) => log.some(({ change }) => change !== undefined));
 
+/** Tests whether a member stops once it has applied its own removal. */
+export const stopsIfRemoved = ({ removedMembers }: Scenario): boolean =>
+  removedMembers !== "keep-running";
+
 export const hasPowerLosses = ({ budgets }: Scenario): boolean => (budgets.powerLosses ?? 0) > 0;
 
 /** Tests whether a member starts with entries that it has committed, but not yet applied. */

@@ -16,8 +16,7 @@ import type { NetworkModel } from "#model/cluster/config.ts";
 import { awaitsDisk } from "#model/cluster/faults/power-loss.ts";
 import type { StepCache } from "#model/cluster/keys/step-cache.ts";
 import type { ModelMemberTransition } from "#model/cluster/member-transition.ts";
-import { isLinkUp, type Member } from "#model/cluster/member.ts";
-import type { NodeId } from "#model/raft/ids.ts";
+import { canReach, type Member } from "#model/cluster/member.ts";
 import { isElectionType, isMessageType } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import { copyWith } from "#model/raft/update.ts";
@@ -73,10 +72,6 @@ export function isElectionUnderWay(members: readonly Member[], steps: StepCache)
   }
   return false;
 }
-
-/** A cut link may be recorded at either of its ends. */
-const canReach = (members: readonly Member[], from: NodeId, to: NodeId): boolean =>
-  isLinkUp(members[from - 1]!, from, to) && isLinkUp(members[to - 1]!, from, to);
 
 /** Marks the outcomes of one input as a draw, if liveness depends on what is left to chance. */
 export function markAsDraw(

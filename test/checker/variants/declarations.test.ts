@@ -160,9 +160,10 @@ slowTest("a notice can be mistaken, within the budget of inputs", async () => {
 
 test("an option that concerns inputs takes effect or is an error", async () => {
   await expect(check({ variant: "etcd-3.6", inputs: 1 })).rejects.toThrow("declares none");
-  await expect(decide(trustLeader("down", dropLeader), leaderDown, "RecoveryTime")).rejects.toThrow(
-    "no probabilities",
-  );
+  const withWrongReports = { ...leaderDown, inputs: 1 };
+  await expect(
+    decide(trustLeader("down", dropLeader), withWrongReports, "RecoveryTime"),
+  ).rejects.toThrow("no probabilities");
 });
 
 test("a membership change that a module proposes is applied, or is an error", async () => {

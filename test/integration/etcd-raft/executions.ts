@@ -8,21 +8,18 @@
 import { withoutStateSpaceReductions } from "#checker/core/exhaustive/reductions.ts";
 import { noPanicInvariant } from "#checker/core/properties/invariants.ts";
 import { listDifferences } from "#checker/core/variant-steps/compare-steps.ts";
-import { findStepCall, toNodeInput } from "#checker/core/variant-steps/recover-call.ts";
-import type {
-  InputWithChosenTimeouts,
-  StepFunctionCall,
-} from "#checker/core/variant-steps/step-call.ts";
+import { findStepCall } from "#checker/core/variant-steps/recover-call.ts";
 import { Random } from "#checker/methods/random.ts";
-import { listModelSteps } from "#checker/methods/sampling/model-steps.ts";
 import { drawMoveCount, takeMoves } from "#checker/methods/sampling/nemesis/moves.ts";
 import { Nemesis } from "#checker/methods/sampling/nemesis/nemesis.ts";
 import { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
 import { drawStart } from "#checker/methods/sampling/starts.ts";
+import { listRunSteps } from "#checker/methods/sampling/trace.ts";
 import { buildModel } from "#checker/options/setup.ts";
 import { loadVariantSteps } from "#checker/variants/loading/load.ts";
-import type { ClusterAction } from "#model/cluster/actions.ts";
-import { createMember, type Member } from "#model/cluster/member.ts";
+import type { ClusterAction, MemberAction } from "#model/cluster/actions.ts";
+import { toRaftInput } from "#model/cluster/apply-action.ts";
+import type { Member } from "#model/cluster/member.ts";
 import type { ClusterStep, Path } from "#model/cluster/path.ts";
 import { resolveMemberRules } from "#model/cluster/scenarios/scenarios.ts";
 import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
@@ -30,10 +27,13 @@ import { modelsDuplicatedReads } from "#model/cluster/variants/borrowed-rules.ts
 import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import { mayLoseWrites } from "#model/raft/disk.ts";
 import type { NodeId } from "#model/raft/ids.ts";
-import type { RaftStepResult } from "#model/raft/inputs.ts";
+import type {
+  InputWithChosenTimeouts,
+  StepFunctionCall,
+  RaftStepResult,
+} from "#model/raft/inputs.ts";
 import { isMessageType } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
-import { createSnapshotStatusMessage } from "#model/raft/step.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import type { EtcdDriverResult } from "./connection.ts";
 
@@ -100,9 +100,7 @@ function toInput(action: ClusterAction, node: NodeState): InputWithChosenTimeout
   const draws = "draws" in action && action.draws !== "open" ? action.draws : [];
   if (action.kind === "tick" || action.kind === "advance")
     return { kind: "tick", fires: action.fires, draws };
-  if (action.kind !== "reportSnapshot") return { ...toNodeInput(action)!, draws };
-  const message = createSnapshotStatusMessage(node, action.to, action.hasFailed);
-  return { kind: "deliver", message, draws };
+  return { ...toRaftInput(action as MemberAction, node)!, draws };
 }
 
 function departsFromBase({ node, input, rules, result }: StepFunctionCall, variant: RaftVariant) {
@@ -130,8 +128,8 @@ export function* drawExecutions(variant: RaftVariant, seed: number): Generator<E
     // A runner takes a step that panics only if that violates one of its properties.
     const runner = new ScheduleRunner(start, checked, [noPanicInvariant]);
     const execution = takeMoves(new Nemesis(runner, random), drawMoveCount(random)).at(-1)!;
-    const steps = listModelSteps({ runner, execution, down: [] }, checked).map(
-      ({ kind, member, call }): MemberStep => {
+    const steps = listRunSteps({ runner, execution, down: [] }, checked).map(
+      ({ action: { kind, member }, call }): MemberStep => {
         if (call === undefined) return { kind, member };
         const { node: before, input, result } = call;
         const after = { ...result, up: result.panic === null };
@@ -139,7 +137,7 @@ export function* drawExecutions(variant: RaftVariant, seed: number): Generator<E
         return { kind, member, raft: { before, input, after, departsFromBase: departs } };
       },
     );
-    const members = runner.initial.nodes.map(createMember);
+    const members = runner.initial.members;
     yield assertRepeatable({ setup: start.setup, members, steps });
   }
 }

@@ -8,7 +8,6 @@
 
 import { groupBy } from "es-toolkit";
 
-import { isKindWithoutStep } from "#checker/methods/sampling/schedule.ts";
 import { messageKey } from "#model/cluster/keys/state-keys.ts";
 import { computeMaxElectionTimeout } from "#model/raft/election.ts";
 import type { NodeId } from "#model/raft/ids.ts";
@@ -57,7 +56,7 @@ export class LibraryCluster {
     if (!member.up) return null;
     if (raft !== undefined) return this.#takeRaftStep(id, raft);
     // An execution with a stalled disk is declined before it gets here.
-    if (isKindWithoutStep(kind) && kind !== "stallDisk") return this.#run(id, { kind });
+    if (kind === "compact" || kind === "pauseApply") return this.#run(id, { kind });
     if (kind !== "crash") return null;
     member.up = false;
     return { ...this.stateOf(id), sent: [], panic: null };

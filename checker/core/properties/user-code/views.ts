@@ -18,7 +18,7 @@ import type {
   ObservableEnvironmentState,
   RemainingBudget,
 } from "#model/cluster/environment.ts";
-import { crashMember } from "#model/cluster/member-transition.ts";
+import { crashMember } from "#model/cluster/faults/crash.ts";
 import type { Member, ObservableMemberState } from "#model/cluster/member.ts";
 import type { ClusterState, ClusterTransitionSystem } from "#model/cluster/system.ts";
 import { getVariantModuleTransitions } from "#model/cluster/variants/variant-modules.ts";

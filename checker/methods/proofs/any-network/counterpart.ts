@@ -14,6 +14,7 @@ import {
   stepWithoutOutput,
   type InputWithoutTimeoutDraws,
   type RaftStepResult,
+  type StepFunctionCall,
 } from "#model/raft/inputs.ts";
 import type { Message } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
@@ -27,7 +28,6 @@ import {
   type Relabeling,
 } from "#model/reductions/relabel.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
-import type { StepFunctionCall } from "#checker/core/variant-steps/step-call.ts";
 import type { AbstractProtocol, Variation } from "./abstract-protocol.ts";
 import {
   createAbstractFollower,

@@ -12,10 +12,9 @@
 
 import { groupBy } from "es-toolkit";
 
-import type { StepFunctionCall } from "#checker/core/variant-steps/step-call.ts";
 import { sometimes, type Random } from "#checker/methods/random.ts";
 import { incrementIndex, type Term } from "#model/raft/ids.ts";
-import { withTimeoutDraws } from "#model/raft/inputs.ts";
+import { withTimeoutDraws, type StepFunctionCall } from "#model/raft/inputs.ts";
 import { lastIndex, lastIndexOfEntries } from "#model/raft/log.ts";
 import type { Message } from "#model/raft/message.ts";
 import type { NodeState, PeerProgress } from "#model/raft/node.ts";

@@ -17,7 +17,7 @@
  * Both rely on the built-in rules and on an intact initial state, so they apply together or not at all.
  */
 
-import { mayReceiveWrite } from "#model/cluster/requests/requests.ts";
+import { mayReceiveWrite } from "#model/cluster/apply-action.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
 import { noNode } from "#model/raft/ids.ts";

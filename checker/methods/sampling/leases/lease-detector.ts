@@ -8,12 +8,11 @@
 
 import { minBy } from "es-toolkit";
 
-import type { ConcreteTimeoutStepFunction } from "#checker/core/variant-steps/step-call.ts";
 import type { Nemesis } from "#checker/methods/sampling/nemesis/nemesis.ts";
-import { drawTimeouts } from "#checker/methods/sampling/schedule.ts";
+import { drawTimeouts } from "#checker/methods/timeout-draws.ts";
 import { memoizeByObject } from "#model/memoize.ts";
 import type { NodeId } from "#model/raft/ids.ts";
-import { withTimeoutDraws } from "#model/raft/inputs.ts";
+import { withTimeoutDraws, type ConcreteTimeoutStepFunction } from "#model/raft/inputs.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 
@@ -34,8 +33,8 @@ export class LeaseDetector {
   constructor(readonly step: ConcreteTimeoutStepFunction) {}
 
   /** Returns the lease of a member in the current state of an execution, or null if it has none. */
-  findLease({ rules, execution: { nodes, reads } }: Nemesis, id: NodeId): Lease | null {
-    if (reads === null) return null;
+  findLease({ rules, execution: { nodes, clients } }: Nemesis, id: NodeId): Lease | null {
+    if (clients === undefined) return null;
     const holder = nodes[id - 1]!;
     const direct = this.#askThrough(holder, holder, rules);
     if (direct !== null || holder.role !== "leader") return direct;

@@ -87,10 +87,10 @@ export class LeaseReader {
  * Chooses which of the undelivered messages may arrive next: the latest ones that pass a test. Older ones
  * that pass are lost, as are those beyond the bound on delay. All others are delayed.
  *
- * The execution must be timed, and must have taken an action.
+ * The execution must be timed.
  */
 export function releaseMessages({ network, execution }: Nemesis, passes: MessageFilter): void {
-  const clocks = execution.lastTaken!.clocks!;
+  const clocks = execution.clocks!;
   network.delayPending();
   network.takeDelayed((message) => clocks.isOverdue(message));
 

@@ -91,14 +91,14 @@ export class LeaseSearch {
   /** After an action, reads if the answer would be stale, and otherwise saves a state that is new. */
   readonly #readOrSave: Observer = (nemesis) => {
     this.source.observe(nemesis);
-    const { reads, violated } = nemesis.execution;
+    const { clients, violated } = nemesis.execution;
     const reader = this.#detector.findReader(nemesis);
     const previous = this.#lastSituation;
     this.#lastSituation = null;
     if (violated !== null || reader === undefined) return;
 
     const lease = this.#detector.findLease(nemesis, reader.id);
-    if (lease !== null && reads !== null && lease.index < reads.clients.committed) {
+    if (lease !== null && clients !== undefined && lease.index < clients.committed) {
       // The actions of this read must not start another one.
       nemesis.withObserver(this.source.observe, () => read(nemesis, lease.contact, reader.id));
       return;

@@ -42,7 +42,7 @@ export function request(nemesis: Nemesis, kind: RequestMove, member: NodeId): vo
     case "input": {
       const inputs = listOwnInputs(rules, member);
       if (inputs.length === 0) return;
-      return nemesis.apply({ kind, member, draw, input: random.pick(inputs) });
+      return nemesis.apply({ kind, member, draw, ...random.pick(inputs) });
     }
 
     case "change": {

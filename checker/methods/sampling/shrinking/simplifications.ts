@@ -83,7 +83,7 @@ function removeMembers({ runner, steps, down }: Candidate, removed: readonly Nod
 const involves = (action: ScheduleAction, id: NodeId): boolean =>
   action.member === id ||
   ("to" in action && action.to === id) ||
-  (action.kind === "input" && action.input.peer === id);
+  (action.kind === "input" && action.peer === id);
 
 // Plainer settings and smaller numbers
 

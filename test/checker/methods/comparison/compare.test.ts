@@ -20,7 +20,7 @@ import { verifyTrace } from "#checker/library/replay/verify.ts";
 import { CaseRunner } from "#checker/methods/comparison/case-runner.ts";
 import { describeCase, listCases } from "#checker/methods/comparison/cases.ts";
 import { maxWaitInTimeouts } from "#checker/methods/comparison/measure.ts";
-import { recordRun } from "#checker/methods/comparison/record-run.ts";
+import { recordRun } from "#checker/methods/comparison/record-case.ts";
 import { tally, type Pair } from "#checker/methods/comparison/tally.ts";
 import { resolveVariant } from "#checker/options/setup.ts";
 import { loadVariantModuleObject } from "#checker/variants/loading/load.ts";

@@ -22,8 +22,8 @@ function collect(invariant: typeof harm): FailureCollector {
     maxSteps: 1000,
   });
   const runner = new ScheduleRunner({ setup, draw: 0 }, stepNodeUnfrozen, []);
-  const { nodes, reads, history } = runner.initial;
-  const execution = new ScheduleState(nodes, reads, history, null, 0, invariant);
+  const { members, clients, clocks, history } = runner.initial;
+  const execution = new ScheduleState(members, clients, clocks, history, null, 0, invariant);
   collector.addIfViolated({ runner, execution }, 900);
   return collector;
 }

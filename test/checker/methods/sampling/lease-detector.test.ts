@@ -1,12 +1,12 @@
 import { expect, test } from "vitest";
 
-import type { ConcreteTimeoutStepFunction } from "#checker/core/variant-steps/step-call.ts";
 import { Random } from "#checker/methods/random.ts";
 import { LeaseDetector } from "#checker/methods/sampling/leases/lease-detector.ts";
 import { Nemesis } from "#checker/methods/sampling/nemesis/nemesis.ts";
 import { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
 import { buildModel } from "#checker/options/setup.ts";
 import type { LogIndex } from "#model/raft/ids.ts";
+import type { ConcreteTimeoutStepFunction } from "#model/raft/inputs.ts";
 import { stepNodeUnfrozen } from "#model/raft/step.ts";
 
 /** Returns the lease of a member that answers each read at once, with these indexes. */

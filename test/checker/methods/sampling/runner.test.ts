@@ -38,7 +38,7 @@ test("a member that is down takes no step before its restart", () => {
   const runner = createRunner({
     setup: buildModel("etcd-3.6", { scenario: findCase("first-down.json") }),
   });
-  expect(runner.initiallyDown).toMatchObject([{ id: 1, timeout: 0 }]);
+  expect(runner.initial.members.map(({ up }) => up)).toEqual([false, true, true]);
 
   const { schedule } = runner.run([act("timeout", 1), act("restart", 1), act("tick", 1)]);
   expect(schedule).toEqual([act("restart", 1), act("tick", 1)]);

@@ -1,58 +1,51 @@
 /**
- * Finds the step of the exact model that repeats one step of a schedule, for trace.ts.
+ * Finds the step of a trace for one step of a run (see record-run.ts).
  *
- * The two must have the same action, send the same messages and lead to the same node. But a node of the
- * model can stand for several concrete ones. For example, a follower in the schedule has drawn a timeout of
- * 13 ticks, whereas the model knows only that its timeout is between 10 and 19.
+ * The two must have the same action, send the same messages and lead to the same node. But a node of a
+ * trace can stand for several concrete ones. For example, a follower in the run has drawn a timeout of
+ * 13 ticks, whereas the trace knows only that its timeout is between 10 and 19.
  */
 
 import { minBy, omit, sumBy } from "es-toolkit";
 
-import { toNodeInput } from "#checker/core/variant-steps/recover-call.ts";
-import type { StepFunctionCall } from "#checker/core/variant-steps/step-call.ts";
-import type { ClusterAction } from "#model/cluster/actions.ts";
+import type { MemberStep } from "#model/cluster/concrete.ts";
 import { appliesOwnRemoval } from "#model/cluster/member-transition.ts";
 import type { Member } from "#model/cluster/member.ts";
 import type { ClusterStep, Path } from "#model/cluster/path.ts";
 import { guaranteesOf } from "#model/cluster/variants/guarantees.ts";
 import { computeMaxElectionTimeout } from "#model/raft/election.ts";
-import type { NodeId } from "#model/raft/ids.ts";
+import type { StepFunctionCall } from "#model/raft/inputs.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import type { Writable } from "#model/raft/update.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
-import { findDeliveredMessage, type StepToFollow } from "./model-steps.ts";
+
+/** An action of a run, with the call of the library whose result the trace must have. */
+export type RunStep = Pick<MemberStep, "action"> & Partial<Pick<MemberStep, "call">>;
 
 /** Extends a path by a step, and returns whether the model has that step. */
-export function followStep(path: Path, step: StepToFollow): boolean {
-  if (step.kind === "lose") return loseOldestMessage(path, step.member);
-  return path.take((next) => isSameAction(next.action, step) && hasResult(next, step), step.member);
+export function followStep(path: Path, { action, call }: RunStep): boolean {
+  const position = action.member - 1;
+  const hasResult = ({ sent, after }: ClusterStep): boolean =>
+    call === undefined ||
+    (isJsonEqual(sent, call.result.sent) && standsFor(after.localStates[position]!, call));
+  const candidates = path
+    .listEnabled(action.member)
+    .filter((next) => isSameAction(next.action, action) && hasResult(next));
+
+  // Of two equal messages, the older one leaves the inbox, because it would be overdue first.
+  const step = minBy(candidates, ({ after }) =>
+    sumBy(after.localStates[position]!.inbox, ({ age }) => age),
+  );
+  if (step !== undefined) path.push(step);
+  return step !== undefined;
 }
 
-/** Extends a path by the loss of the oldest message to a member, and returns whether there is one. */
-export function loseOldestMessage(path: Path, member: NodeId): boolean {
-  const losses = path.listEnabled(member).filter(({ action }) => action.kind === "lose");
-  // The loss of the oldest message leaves the youngest inbox.
-  const sumRemainingAges = ({ after }: ClusterStep) =>
-    sumBy(after.localStates[member - 1]!.inbox, ({ age }) => age);
-  const loss = minBy(losses, sumRemainingAges);
-  if (loss === undefined) return false;
-  path.push(loss);
-  return true;
-}
+/** The fields that say what chance has decided about an action, in a trace or in a schedule. */
+const chanceFields = ["draw", "draws", "fires"];
 
-function isSameAction(action: ClusterAction, step: StepToFollow): boolean {
-  if (action.kind !== step.kind) return false;
-  if (action.kind === "input" || action.kind === "restart")
-    return isJsonEqual(toNodeInput(action), omit(step.call!.input, ["draws"]));
-  const message = "message" in action ? action.message : undefined;
-  return isJsonEqual(message, findDeliveredMessage(step));
-}
-
-function hasResult({ sent, after }: ClusterStep, { member, call }: StepToFollow): boolean {
-  if (call === undefined) return true;
-  return isJsonEqual(sent, call.result.sent) && standsFor(after.localStates[member - 1]!, call);
-}
+const isSameAction = (a: object, b: object): boolean =>
+  isJsonEqual(omit(a, chanceFields as never[]), omit(b, chanceFields as never[]));
 
 /**
  * Tests whether a member of the model stands for the concrete result of a call. The two must be equal, but for

@@ -1,4 +1,4 @@
-/** Repeats one run of a case in the exact model, and records it as a trace from the boot on. */
+/** Records one run of a case as a trace from the boot on. */
 
 import { attempt } from "es-toolkit";
 
@@ -6,17 +6,15 @@ import { findViolations } from "#checker/core/judge/invariants.ts";
 import { noPanicInvariant } from "#checker/core/properties/invariants.ts";
 import { baseComparison } from "#checker/core/properties/properties.ts";
 import { getVariantSteps } from "#checker/core/variant-steps/loaded-module.ts";
-import {
-  followSteps,
-  recordFollowed,
-  type FollowedSchedule,
-} from "#checker/methods/sampling/trace.ts";
-import type { ModelSetup } from "#model/cluster/setup.ts";
+import { recordFollowed, followRun, type FollowedRun } from "#checker/methods/record-run.ts";
+import type { MemberStep } from "#model/cluster/concrete.ts";
+import type { StepFunctionCall } from "#model/raft/inputs.ts";
 import type { Trace } from "#traces/format/documents.ts";
+import { isJsonEqual } from "#traces/util/json-diff.ts";
 import type { CaseRunner } from "./case-runner.ts";
 import type { BenchmarkCase } from "./cases.ts";
 import type { Measure } from "./figures.ts";
-import { PanicError, type TimedCluster } from "./timed-cluster.ts";
+import { PanicError, type PairedRun } from "./paired-run.ts";
 
 /** The most steps to record, times the election timeout in ticks, since the model tries every timeout. */
 const maxRecordingCost = 30_000;
@@ -34,12 +32,12 @@ export function recordRun(
   measure: Measure,
 ): { readonly trace: Trace; readonly firstStep: number } | undefined {
   const { outcome, boot } = runner.runCase(benchmarkCase, number)!;
-  const { cluster } = outcome[measure];
-  if (cluster.recorded!.length * runner.setup.scenario.electionTick > maxRecordingCost)
+  const { run } = outcome[measure];
+  if (run.recorded!.length * runner.setup.scenario.electionTick > maxRecordingCost)
     return undefined;
-  const followed = follow(runner.setup, cluster);
+  const followed = followRun(runner.setup, listTracedSteps(run));
 
-  const firstStep = boot.cluster.recorded!.length + 1;
+  const firstStep = listTracedSteps(boot.run).length + 1;
   const leader = followed.machine.members[boot.membersByRole[0]! - 1]!.name;
   // For example, the model's server repeats no read before etcd 3.4.20.
   const isCut = followed.path.steps.length < followed.steps.length;
@@ -56,19 +54,20 @@ export function recordPanic(
 ): Trace | null {
   const [error] = attempt(() => runner.runCase(benchmarkCase, number));
   if (!(error instanceof PanicError)) return null;
-  const followed = follow(runner.setup, error.cluster);
+  const followed = followRun(runner.setup, listTracedSteps(error.run));
   const [violation] = findViolations(followed.cluster, followed.path, [noPanicInvariant]);
   return violation === undefined ? null : toTrace(followed, violation);
 }
 
-function follow(setup: ModelSetup, { recorded }: TimedCluster): FollowedSchedule {
-  const flappingLinks = recorded!.flatMap(({ member, cutTo }) =>
-    cutTo === undefined ? [] : { from: member, to: cutTo, oneWay: false },
-  );
-  const scenario =
-    flappingLinks.length === 0 ? setup.scenario : { ...setup.scenario, flappingLinks };
-  return followSteps({ ...setup, scenario }, recorded!);
-}
+/** A trace has only the notices that have an effect (see failure-detector.ts). */
+const listTracedSteps = ({ recorded }: PairedRun): MemberStep[] =>
+  recorded!.filter(({ action, call }) => action.kind !== "notice" || hasEffect(call!));
 
-const toTrace = (followed: FollowedSchedule, header: Pick<Trace, "claim" | "reason">): Trace =>
+const hasEffect = ({ node, result }: StepFunctionCall): boolean =>
+  result.panic !== null ||
+  result.sent.length > 0 ||
+  result.readStates !== undefined ||
+  !isJsonEqual(result.node, node);
+
+const toTrace = (followed: FollowedRun, header: Pick<Trace, "claim" | "reason">): Trace =>
   recordFollowed(followed, header, getVariantSteps(followed.setup.variant));

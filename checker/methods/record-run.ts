@@ -1,0 +1,121 @@
+/**
+ * Records a scheduler's run as a trace.
+ *
+ * A run is already a list of the model's actions. A trace adds what a search of all executions has: inboxes,
+ * timeouts that are still open, and budgets. If a run has two restarts and delivers one message twice, its
+ * actions are therefore taken in a model with `crashes: 2`, `restarts: 2` and `dup: 1`, and those become the
+ * bounds of its trace.
+ */
+
+import { omit, pickBy, sumBy } from "es-toolkit";
+
+import { createUnreducedStateMachine } from "#checker/core/exhaustive/traces/concretize.ts";
+import { markDifferences } from "#checker/core/variant-steps/differences.ts";
+import type { VariantSteps } from "#checker/core/variant-steps/step-call.ts";
+import type { ClusterActionKind } from "#model/cluster/actions.ts";
+import { overrideSearchConfig } from "#model/cluster/config.ts";
+import { Path, listEnabledSteps } from "#model/cluster/path.ts";
+import { budgetDefinitions, zeroFaultBudgets } from "#model/cluster/scenarios/budgets.ts";
+import type { Scenario } from "#model/cluster/scenarios/scenarios.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
+import { stepNode } from "#model/raft/step.ts";
+import type { Writable } from "#model/raft/update.ts";
+import { createCluster } from "#model/reductions/compose.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import { recordTrace } from "#traces/format/record.ts";
+import { followStep, type RunStep } from "./follow-step.ts";
+
+/** A run as a path of the model. */
+export interface FollowedRun {
+  /** The run's setup, with the budgets that its faults and requests need. */
+  readonly setup: ModelSetup;
+  /** The model of that setup, in the forms that the judge and the recorder of traces take. */
+  readonly cluster: ClusterTransitionSystem;
+  readonly machine: ReturnType<typeof createUnreducedStateMachine>;
+  /** The steps that the model was asked to take, and the path of those that it has taken. */
+  readonly steps: readonly RunStep[];
+  readonly path: Path;
+}
+
+/** Takes the steps of a run, up to the first one that the bounds of the model forbid. */
+export function followRun(start: ModelSetup, steps: readonly RunStep[]): FollowedRun {
+  const setup = allowFaults(start, steps);
+  const cluster = createCluster(setup, stepNode);
+  // To list a crash, the model tries out a module's restarts. That is slow, and most steps can do without it.
+  const faultless = createCluster(
+    { ...setup, scenario: { ...setup.scenario, targets: [] } },
+    stepNode,
+  );
+  const path: Path = new Path(cluster.initial[0], (state, member) => {
+    const kind = steps[path.steps.length]?.action.kind;
+    const isUsual = kind === "tick" || kind === "deliver";
+    return listEnabledSteps(isUsual ? faultless : cluster, state, member);
+  });
+  for (const step of steps) if (!followStep(path, step)) break;
+  return { setup, cluster, machine: createUnreducedStateMachine(cluster), path, steps };
+}
+
+/** Records the path, or its first `length` steps, and marks where the variant differs from its base. */
+export function recordFollowed(
+  { setup, machine, path, steps }: FollowedRun,
+  { claim, reason }: Pick<Trace, "claim" | "reason">,
+  variantSteps: VariantSteps,
+  length?: number,
+): Trace {
+  const trace = recordTrace({ ...setup, claim, reason }, machine, path.steps.slice(0, length));
+  return markDifferences(trace, steps, variantSteps);
+}
+
+/** Returns `setup` with just the faults and requests that `steps` need. */
+export function allowFaults(setup: ModelSetup, steps: readonly RunStep[]): ModelSetup {
+  const count = (kind: ClusterActionKind): number =>
+    steps.filter(({ action }) => action.kind === kind).length;
+  const spent = budgetDefinitions.map(
+    ({ name, action }) => [name, action && count(action)] as const,
+  );
+  const needed = {
+    ...Object.fromEntries(spent),
+    partitions: count("isolate") + count("cut"),
+    heals: count("heal"),
+    // A snapshot can be reported only in a scenario with compactions.
+    compactions: Math.max(count("compact"), Math.sign(count("reportSnapshot"))),
+    // This budget also makes the members track their membership, as they did in the run.
+    reconfigurations: Math.max(count("change"), setup.scenario.budgets.reconfigurations ?? 0),
+  };
+  const scenario: Writable<Scenario> = omit(setup.scenario, ["appliesLate"]);
+  scenario.budgets = { ...zeroFaultBudgets, ...pickBy(needed, Boolean) };
+  if (count("pauseApply") > 0) scenario.appliesLate = true;
+
+  const cutLinks = steps.flatMap(({ action }) =>
+    action.kind === "cut" ? { from: action.member, ...action.link! } : [],
+  );
+  if (cutLinks.length > 0) scenario.flappingLinks = cutLinks;
+
+  const outlived = steps.map((_, position) => listOutlived(steps, position));
+  if (outlived.some(({ crash }) => crash)) scenario.messagesOutliveCrashes = true;
+  if (outlived.some(({ downtime }) => downtime)) scenario.queuesWhileDown = true;
+
+  // A message that is never delivered stays in its channel, so a channel must be able to hold them all.
+  const sent = sumBy(steps, ({ call }) => call?.result.sent.length ?? 0);
+  const { network, bounds } = setup.searchConfig;
+  const searchConfig = overrideSearchConfig(setup.searchConfig, {
+    dup: count("duplicate"),
+    loss: network.loss + count("lose"),
+    capacity: bounds.capacity + sent,
+  });
+  return { variant: setup.variant, scenario, searchConfig };
+}
+
+/** Says whether a step delivers a message that was sent before its receiver crashed, or while that was down. */
+function listOutlived(steps: readonly RunStep[], position: number) {
+  const { action } = steps[position]!;
+  if (!("message" in action) || action.kind === "lose") return { crash: false, downtime: false };
+  const sending = steps.findIndex(({ call }) => call?.result.sent.includes(action.message));
+  const since = steps
+    .slice(sending, position)
+    .filter((step) => step.action.member === action.member)
+    .map((step) => step.action.kind)
+    .filter((kind) => kind === "crash" || kind === "losePower" || kind === "restart");
+  return { crash: since.some((kind) => kind !== "restart"), downtime: since[0] === "restart" };
+}

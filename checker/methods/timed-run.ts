@@ -1,0 +1,156 @@
+/**
+ * Chooses a cluster's actions by real time, which is counted in ticks. A run may begin like this:
+ *
+ *     0.31   member 2 ticks, times out, and asks the others for their votes
+ *     0.38   member 1 gets the request, and grants it
+ *     0.52   member 2 gets the vote, and becomes leader
+ *     0.77   member 3 ticks
+ *
+ * Each member ticks at its own offset. Links are FIFO, and the peers of a restarted member connect at once.
+ * A subclass supplies the luck: the offsets, the latencies and the election timeouts.
+ */
+
+import type { MemberAction } from "#model/cluster/actions.ts";
+import { losesInbox } from "#model/cluster/apply-action.ts";
+import type { MemberStep } from "#model/cluster/concrete.ts";
+import { canReach, type Member } from "#model/cluster/member.ts";
+import {
+  listActionsBeforeTick,
+  listActionsAfterRestart,
+  createRestart,
+} from "#model/cluster/server-routine.ts";
+import type { NodeId } from "#model/raft/ids.ts";
+import type { Message } from "#model/raft/message.ts";
+import type { RaftRules } from "#model/raft/rules.ts";
+
+/** A tick or a delivery, and when it is due. */
+interface Appointment {
+  readonly at: number;
+  readonly action: MemberAction & { readonly kind: "tick" | "deliver" };
+}
+
+export abstract class TimedRun<Step extends Pick<MemberStep, "member" | "sent">> {
+  now = 0;
+  readonly members: Member[];
+  /** In order of time. */
+  #agenda: Appointment[] = [];
+  /** When the latest message on each link arrives. No later one may overtake it. */
+  #lastArrivals: number[];
+
+  constructor(
+    readonly rules: RaftRules,
+    members: readonly Member[],
+  ) {
+    this.members = members.slice();
+    this.#lastArrivals = new Array<number>(members.length ** 2).fill(0);
+  }
+
+  /** Lets the model apply an action, with random timeouts. Returns null if the action is not possible. */
+  protected abstract apply(action: MemberAction): Step | null;
+
+  /** Returns how long a message takes, or null if it is lost. */
+  protected abstract drawLatency(from: NodeId, to: NodeId): number | null;
+
+  /** Returns the time until the first tick of a member that starts now. */
+  protected abstract drawTickOffset(member: NodeId): number;
+
+  /** Takes an action now, and sends its messages on their way. Returns null if it is not possible. */
+  take(action: MemberAction): Step | null {
+    const step = this.apply(action);
+    if (step === null) return null;
+
+    const { member } = action;
+    this.members[member - 1] = step.member;
+    if (!step.member.up) this.#cancel(member, "tick");
+    if (losesInbox(action)) this.#cancel(member, "deliver");
+    for (const message of step.sent) this.#send(member, message);
+    return step;
+  }
+
+  /** Lets time pass. Once `isOver` returns true, steps that were due are left out, so the run must end there. */
+  wait(ticks: number, isOver?: () => boolean): void {
+    const until = this.now + ticks;
+    while (this.#agenda.length > 0 && this.#agenda[0]!.at <= until && !isOver?.()) {
+      const { at, action } = this.#agenda.shift()!;
+      this.now = at;
+      if (action.kind === "tick") {
+        this.#schedule({ at: at + 1, action });
+        const routine = listActionsBeforeTick(
+          this.members,
+          action.member,
+          this.rules,
+          this.#awaitsSnapshot,
+        );
+        for (const each of routine) this.take(each);
+      }
+      this.take(action);
+    }
+    this.now = until;
+  }
+
+  /** Starts the clocks of members that have just come up. */
+  start(members: readonly NodeId[]): void {
+    for (const member of members)
+      this.#schedule({
+        at: this.now + this.drawTickOffset(member),
+        action: { kind: "tick", member },
+      });
+    for (const member of members)
+      for (const action of listActionsAfterRestart(this.members[member - 1]!)) this.take(action);
+  }
+
+  /** Restarts members at one instant. The messages to them are lost, but not those that they send as they start. */
+  restart(members: readonly NodeId[]): void {
+    for (const member of members) {
+      this.take({ kind: "crash", member });
+      this.#cancel(member, "deliver");
+    }
+    for (const member of members) this.take(createRestart(member, this.rules));
+    this.start(members);
+  }
+
+  /** The number of messages in flight, and of running clocks. */
+  get appointments(): number {
+    return this.#agenda.length;
+  }
+
+  hasInFlight(matches: (message: Message) => boolean): boolean {
+    return this.#agenda.some(({ action }) => action.kind === "deliver" && matches(action.message));
+  }
+
+  /** Makes a new run go on from where another one is, as if that had happened `shift` ticks later. */
+  protected continueFrom(other: TimedRun<Step>, shift = 0): void {
+    this.now = other.now + shift;
+    this.#agenda = other.#agenda.map(({ at, action }) => ({ at: at + shift, action }));
+    this.#lastArrivals = other.#lastArrivals.map((at) => at + shift);
+  }
+
+  readonly #awaitsSnapshot = (member: NodeId): boolean =>
+    this.hasInFlight(({ type, to }) => type === "MsgSnap" && to === member);
+
+  #send(from: NodeId, message: Message): void {
+    const { to } = message;
+    const latency = canReach(this.members, from, to) ? this.drawLatency(from, to) : null;
+    if (latency === null) return;
+
+    const link = (from - 1) * this.members.length + to - 1;
+    const at = Math.max(this.#lastArrivals[link]!, this.now + latency);
+    this.#lastArrivals[link] = at;
+    this.#schedule({ at, action: { kind: "deliver", member: to, message } });
+  }
+
+  /** A step of insertion sort, since the agenda is short. */
+  #schedule(appointment: Appointment): void {
+    const agenda = this.#agenda;
+    let position = agenda.length;
+    for (; position > 0 && agenda[position - 1]!.at > appointment.at; position -= 1)
+      agenda[position] = agenda[position - 1]!;
+    agenda[position] = appointment;
+  }
+
+  #cancel(member: NodeId, kind: Appointment["action"]["kind"]): void {
+    this.#agenda = this.#agenda.filter(
+      ({ action }) => action.member !== member || action.kind !== kind,
+    );
+  }
+}

@@ -1,0 +1,38 @@
+/** Lets the transitions of a search show clients what they see of reads and commits (see reads.ts). */
+
+import type { ClientReadEffect } from "#model/cluster/environment.ts";
+import { extendEffect, type ModelMemberTransition } from "#model/cluster/member-transition.ts";
+import type { Member } from "#model/cluster/member.ts";
+import type { RaftRules } from "#model/raft/rules.ts";
+import { advanceReadLoop, listOpenRequests } from "./reads.ts";
+
+/**
+ * Adds to a transition its effect on the server's read state and on clients.
+ *
+ * @param alwaysAttachesEffect - Attaches a shared effect even to transitions that clients cannot
+ *   observe, so that the environment can disable every step once all reads have finished.
+ */
+export function attachClientReadEffect(
+  transition: ModelMemberTransition,
+  before: Member,
+  rules: RaftRules,
+  alwaysAttachesEffect: boolean,
+): ModelMemberTransition {
+  const { next, read } = advanceReadLoop(before, transition, rules);
+  const advanced = { ...transition, localState: next };
+  const hasEffect = alwaysAttachesEffect || changesClients(read, before);
+  return hasEffect ? extendEffect(advanced, { read }) : advanced;
+}
+
+/**
+ * Tests whether a step is visible to clients. A step is visible if it advances the commit index,
+ * starts a read or finishes a read.
+ */
+function changesClients(
+  { committed, isInvoked, isFinished }: ClientReadEffect,
+  before: Member,
+): boolean {
+  const { node, serverReads } = before;
+  const wasWaiting = listOpenRequests(serverReads).length > 0;
+  return committed > node.commit || isInvoked || (wasWaiting && isFinished);
+}
