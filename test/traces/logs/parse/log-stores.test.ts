@@ -140,6 +140,15 @@ test("refuses a pre-vote that a collector has sent twice", async () => {
   );
 });
 
+test("refuses any line that returns after later ones, but not one that is logged twice at once", async () => {
+  const [lostPeer, ...rest] = listEntries(3) as [Entry, ...Entry[]];
+  await expect(read(toTable([lostPeer, ...rest, lostPeer]))).rejects.toThrow(
+    /export\.csv:20: this line appears twice/,
+  );
+  const { members } = await read(toTable([lostPeer, lostPeer, ...rest]));
+  expect(members[0]?.server).toHaveLength(4);
+});
+
 test("a line whose quotes are still doubled is no evidence", async () => {
   const rows = listEntries(3).map(({ line }) => `note: ${quote(line)} end`);
   await expect(read(toText(rows))).rejects.toThrow(/12 Raft lines are cut/);
