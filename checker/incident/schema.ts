@@ -16,7 +16,15 @@ const orNull = <Schema extends TSchema>(schema: Schema) => Type.Union([schema, T
 /** A sentence or two, and the log lines that show it. */
 const statementFields = {
   text,
-  lines: Type.Array(strictObject({ file: text, line: countSchema, text })),
+  lines: Type.Array(
+    strictObject({
+      file: text,
+      line: countSchema,
+      /** How many entries precede this one in its line, if any do. */
+      entry: Type.Optional(countSchema),
+      text,
+    }),
+  ),
 };
 const statement = strictObject(statementFields);
 export type Statement = InferReadonly<typeof statement>;

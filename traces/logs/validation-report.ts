@@ -17,6 +17,8 @@ const citedLineSchema = strictObject({
   member: nameSchema,
   file: singleLineTextSchema,
   line: countSchema,
+  /** How many entries precede this one in its line, if any do. */
+  entry: Type.Optional(countSchema),
   text: singleLineTextSchema,
 });
 

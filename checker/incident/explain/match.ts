@@ -17,7 +17,11 @@ import { reproduceEpisode } from "#checker/incident/reproduction/reproduce.ts";
 import { splitIntoEpisodes } from "#checker/incident/reproduction/split-episodes.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { maxClusterSize } from "#traces/format/model-schema.ts";
-import type { LogLine, SourceLocation } from "#traces/logs/history/history.ts";
+import {
+  identifyLocation,
+  type LogLine,
+  type SourceLocation,
+} from "#traces/logs/history/history.ts";
 import { selectFacts } from "./facts.ts";
 import type { Logs } from "./logs.ts";
 import { listModels, type Model } from "./models.ts";
@@ -76,10 +80,8 @@ export async function matchOutage(
 
 /** Returns a function that gives the index of the step in which a trace prints a line, if it does. */
 export function indexSteps({ history }: Trace): (line: SourceLocation) => number | undefined {
-  const steps = new Map(
-    history?.lines.map(({ file, line, step }) => [`${file}:${line}`, step - 1]),
-  );
-  return ({ file, line }) => steps.get(`${file}:${line}`);
+  const steps = new Map(history?.lines.map((line) => [identifyLocation(line), line.step - 1]));
+  return (line) => steps.get(identifyLocation(line));
 }
 
 /** A longer outage only repeats itself, and would exhaust the search. */

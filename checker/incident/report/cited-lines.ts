@@ -9,7 +9,7 @@ import { createContext } from "preact";
 
 import type { Statement } from "#checker/incident/schema.ts";
 import { listInputPaths } from "#checker/incident/wording/explanation.ts";
-import type { LogHistory } from "#traces/logs/history/history.ts";
+import { identifyLocation, type LogHistory } from "#traces/logs/history/history.ts";
 import { formatTimeOfDay } from "#traces/logs/history/timestamps.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
 import { hideLocalPaths } from "#traces/util/files.ts";
@@ -28,17 +28,16 @@ export function createLineFormatter(history: LogHistory): LineFormatter {
   const entries = history.members.flatMap(({ name, raft, server }) =>
     [...raft, ...server].map((entry) => ({ name, entry })),
   );
-  const byLineNumber = groupToMap(entries, ({ entry }) => entry.location.line);
+  const byLocation = groupToMap(entries, ({ entry }) => identifyLocation(entry.location));
 
-  return ({ file, line, text }) => {
-    const path = paths[sharedPaths.indexOf(file)];
-    // Several entries can share a line of a file.
+  return (cited) => {
+    const { file, line, text } = cited;
+    const path = paths[sharedPaths.indexOf(file)] ?? file;
+    // Two messages share a location if the line break between them was lost.
     const { name, entry } =
-      byLineNumber
-        .get(line)
-        ?.find(
-          (each) => each.entry.location.file === path && toPlainLine(each.entry.text) === text,
-        ) ?? {};
+      byLocation
+        .get(identifyLocation({ ...cited, file: path }))
+        ?.find((each) => toPlainLine(each.entry.text) === text) ?? {};
     const time = entry && formatTimeOfDay(entry.timestamp);
     return compact([`${file}:${line}`, time, name, text])
       .map(toPlainLine)

@@ -17,10 +17,11 @@ import {
 import type { Logs } from "#checker/incident/explain/logs.ts";
 import type { Outage } from "#checker/incident/explain/outage.ts";
 import type { Statement } from "#checker/incident/schema.ts";
-import type {
-  MemberHistory,
-  SourceLocation,
-  UnattributedLine,
+import {
+  identifyLocation,
+  type MemberHistory,
+  type SourceLocation,
+  type UnattributedLine,
 } from "#traces/logs/history/history.ts";
 import { formatTimeOfDay } from "#traces/logs/history/timestamps.ts";
 import { shortenMessage } from "#traces/logs/parse/server-warnings.ts";
@@ -40,8 +41,8 @@ import {
 /** @param told - The other statements of the answer. */
 export function listWarnings(analysis: Analysis, told: readonly Statement[]): Statement[] {
   const { pending, outage, longerStalls, logs } = analysis;
-  const citedLines = new Set(told.flatMap(({ lines }) => lines.map(formatLocation)));
-  const isCited = (line: SourceLocation) => citedLines.has(formatLocation(line));
+  const citedLines = new Set(told.flatMap(({ lines }) => lines.map(identifyLocation)));
+  const isCited = (line: SourceLocation) => citedLines.has(identifyLocation(line));
   const aroundOutage = new Set(outage === null ? [] : listReportsAround(outage, logs));
   const isTold = (report: Report) =>
     aroundOutage.has(report) || isCited(report.source.line.location);
@@ -71,8 +72,6 @@ export function describeLongerStalls(stalls: readonly FactOf<"stalled">[]): stri
       : formatStall(shortest);
   return `A stall without an election lasted longer: ${formatMembers(stalls)} reported${formatAtTimes(stalls)} that ${stalls.length > 1 ? "they" : "it"} had ${what}.`;
 }
-
-const formatLocation = ({ file, line }: SourceLocation): string => `${file}:${line}`;
 
 /** One restart without a logged exit is a reboot or a kill. This many are more likely a fault that persists. */
 const minCrashes = 3;

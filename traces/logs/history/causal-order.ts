@@ -12,7 +12,13 @@
 import { partition, sortBy } from "es-toolkit";
 
 import { estimateClockSkew, type ClockSkewEstimate } from "./clock-skew.ts";
-import type { LogHistory, MemberHistory, RaftLogLine, ServerLogLine } from "./history.ts";
+import type {
+  LogHistory,
+  MemberHistory,
+  RaftLogLine,
+  ServerLogLine,
+  SourceLocation,
+} from "./history.ts";
 import { findSendReceiveEdges, type SendReceiveEdge } from "./message-edges.ts";
 
 /** A log line with its member and its position in the merged order. */
@@ -189,11 +195,15 @@ function isBefore(a: QueuedLine, b: QueuedLine): boolean {
   if (a.sortMs !== b.sortMs) return a.sortMs < b.sortMs;
 
   const [first, second] = [a.line.location, b.line.location];
-  if (first.file !== second.file || first.line >= second.line) return false;
+  if (first.file !== second.file || !isAbove(first, second)) return false;
   // In `cat a.log b.log`, all of a's lines are above b's, which says nothing about their order in time.
   // A line without a timestamp has nothing else to go by.
   return a.ms === null || !isWhollyAbove(a.member, b.member);
 }
 
 const isWhollyAbove = (upper: MemberHistory, lower: MemberHistory): boolean =>
-  (upper.raft.at(-1)?.location.line ?? 0) < (lower.raft[0]?.location.line ?? 0);
+  isAbove(upper.raft.at(-1)?.location, lower.raft[0]?.location);
+
+/** A missing line counts as the top of the file. */
+const isAbove = (a: SourceLocation | undefined, b: SourceLocation | undefined): boolean =>
+  ((a?.line ?? 0) - (b?.line ?? 0) || (a?.entry ?? 0) - (b?.entry ?? 0)) < 0;

@@ -58,7 +58,13 @@ export interface SourceLocation {
   readonly file: string;
   /** The one-based line number. */
   readonly line: number;
+  /** How many entries precede this one in its line, if any do. An export in JSON may have all in line 1. */
+  readonly entry?: number;
 }
+
+/** Returns a text that is equal only for the same entry of a log. */
+export const identifyLocation = ({ file, line, entry = 0 }: SourceLocation): string =>
+  `${file}:${line}:${entry}`;
 
 export interface MemberHistory {
   /** The member's name, taken from the log, `--member` or the file name. It defaults to the ID. */

@@ -46,6 +46,8 @@ export class LineParser implements LossSink {
   #heading: string | null = null;
   /** The latest term that each member has logged as its own. */
   readonly #terms = new Map<MemberId | null, number>();
+  /** The number of the latest line, and how many entries preceded that in its row. */
+  #latest = { line: 0, entry: 0 };
   #showsEtcd = false;
   #hasInfoLevel = false;
 
@@ -55,6 +57,7 @@ export class LineParser implements LossSink {
   }
 
   add({ text, number: line, end }: Line): void {
+    this.#latest = { line, entry: line === this.#latest.line ? this.#latest.entry + 1 : 0 };
     if (isUnfinishedEntry(text)) {
       this.addCutLine({ text, number: line });
       return;
@@ -108,8 +111,9 @@ export class LineParser implements LossSink {
   }
 
   #addMessages(messages: readonly ExtractedLogMessage[], line: number): void {
+    const { entry } = this.#latest;
     for (const message of messages) {
-      const location = { file: this.file, line };
+      const location = entry === 0 ? { file: this.file, line } : { file: this.file, line, entry };
       if (message.kind === "warning") {
         const { threat, text: quote } = message.warning;
         if (threat !== null) this.#addProblem(threat, { kind: "warning", location, text: quote });
