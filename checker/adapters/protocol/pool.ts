@@ -105,9 +105,9 @@ export class AdapterPool {
     const lanes = range(laneCount).map(
       (i) => new Lane(i % processCount, Math.floor(i / processCount)),
     );
-    const half = Math.ceil(laneCount / 2);
-    const shifts = [lanes.slice(0, half), lanes.slice(half)].map((own): Shift => ({
-      lanes: own,
+    // With an even number of processes, each then serves one shift, and gets batches of twice the size.
+    const shifts = [0, 1].map((parity): Shift => ({
+      lanes: lanes.filter((_, i) => i % 2 === parity),
       exchanges: [],
     }));
 

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"log"
-	"math"
 	"strconv"
 
 	"go.etcd.io/raft/v3"
@@ -52,7 +51,12 @@ func (r *seededReader) Read(p []byte) (int, error) {
 
 func seedTimeouts(seed int) { timeouts.seed = seed }
 
-var silentLogger = &raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}
+// silentLogger prints nothing, and does not even format the most frequent lines.
+type silentLogger struct{ raft.Logger }
+
+func (silentLogger) Infof(string, ...any) {}
+
+var logger = silentLogger{&raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}}
 
 type cluster struct {
 	members []*member
@@ -76,7 +80,7 @@ func newCluster(size, voters, seed int) *cluster {
 		MaxSizePerMsg:     1 << 20,
 		MaxInflightMsgs:   8,
 		StepDownOnRemoval: true,
-		Logger:            silentLogger,
+		Logger:            logger,
 	}
 	// Many bugs show only if an append ends before the log does, or if the window of appends is full.
 	if draw("small appends") {
@@ -260,12 +264,10 @@ func (m *member) describe(a *answer) {
 	// The log begins with the last entry of the snapshot, whose term is still known.
 	first, _ := m.FirstIndex()
 	last, _ := m.LastIndex()
-	term, _ := m.Term(first - 1)
 	a.First, a.Commit = first-1, status.GetCommit()
-	a.Log = append(make([]uint64, 0, last+2-first), term)
-	entries, _ := m.Entries(first, last+1, math.MaxUint64)
-	for _, entry := range entries {
-		a.Log = append(a.Log, entry.GetTerm())
+	a.Log = make([]uint64, last+1-a.First)
+	for i := range a.Log {
+		a.Log[i], _ = m.Term(a.First + uint64(i))
 	}
 }
 
