@@ -32,7 +32,7 @@ interface Appointment {
 export abstract class TimedRun<Step extends Pick<MemberStep, "member" | "sent">> {
   now = 0;
   readonly members: Member[];
-  /** In order of time. */
+  /** The next appointment is the last, where an array is quickest to change. */
   #agenda: Appointment[] = [];
   /** When the latest message on each link arrives. No later one may overtake it. */
   #lastArrivals: number[];
@@ -70,8 +70,8 @@ export abstract class TimedRun<Step extends Pick<MemberStep, "member" | "sent">>
   /** Lets time pass. Once `isOver` returns true, steps that were due are left out, so the run must end there. */
   wait(ticks: number, isOver?: () => boolean): void {
     const until = this.now + ticks;
-    while (this.#agenda.length > 0 && this.#agenda[0]!.at <= until && !isOver?.()) {
-      const { at, action } = this.#agenda.shift()!;
+    while (this.#agenda.length > 0 && this.#agenda.at(-1)!.at <= until && !isOver?.()) {
+      const { at, action } = this.#agenda.pop()!;
       this.now = at;
       if (action.kind === "tick") {
         this.#schedule({ at: at + 1, action });
@@ -139,11 +139,11 @@ export abstract class TimedRun<Step extends Pick<MemberStep, "member" | "sent">>
     this.#schedule({ at, action: { kind: "deliver", member: to, message } });
   }
 
-  /** A step of insertion sort, since the agenda is short. */
+  /** A step of insertion sort, since the agenda is short. Appointments for one time keep their order. */
   #schedule(appointment: Appointment): void {
     const agenda = this.#agenda;
     let position = agenda.length;
-    for (; position > 0 && agenda[position - 1]!.at > appointment.at; position -= 1)
+    for (; position > 0 && agenda[position - 1]!.at <= appointment.at; position -= 1)
       agenda[position] = agenda[position - 1]!;
     agenda[position] = appointment;
   }
