@@ -95,7 +95,7 @@ function* parseMaps(
 function* parseTextLog(log: string, memory: MemoryGuard): Iterable<RawClientEvent> {
   const hasLogger = eventLogger.test(stripColors(log.slice(0, headLength)));
   let isInError = false;
-  for (const [line, colored] of numberLines(log)) {
+  for (const [line, colored, isUnfinished] of numberLines(log)) {
     const text = stripColors(colored);
     const columns = hasLogger ? text.split(eventLogger, 2)[1] : text;
     if (columns === undefined || columns.trim() === "") continue;
@@ -107,17 +107,29 @@ function* parseTextLog(log: string, memory: MemoryGuard): Iterable<RawClientEven
     isInError = error !== undefined;
     // The value of any other event is only displayed, and need not be valid EDN.
     const isChecked = !process.startsWith(":") && (type === "invoke" || type === "ok");
+    if (isChecked && isUnfinished && !isInError) rejectCutNumber(log, valueText, line);
     const value = isChecked ? parseEdnValue(valueText, line, memory) : valueText;
     yield { line, process, type, f, key: undefined, value, index: undefined, time: undefined };
   }
 }
 
+/** A file that ends within `:read 12` shows a read of 1, which may be a violation that never happened. */
+function rejectCutNumber(log: string, valueText: string, line: number): void {
+  const mayBeCut =
+    /^\d+$/.test(valueText) && new RegExp(`[\\s[]${valueText}\\d+(?:\\]|\\r?\\n)`).test(log);
+  if (mayBeCut)
+    throw new ClientHistoryError(
+      line,
+      `the file ends without a line break, so the value ${valueText} may be cut. If it is whole, add one`,
+    );
+}
+
 /** Yields each line with its number. An array of all lines could take many times the memory of the text. */
-function* numberLines(text: string): Iterable<[line: number, text: string]> {
+function* numberLines(text: string): Iterable<[line: number, text: string, isUnfinished: boolean]> {
   for (let start = 0, line = 1; start < text.length; line += 1) {
     const newline = text.indexOf("\n", start);
     const end = newline === -1 ? text.length : newline;
-    yield [line, text.slice(start, text[end - 1] === "\r" ? end - 1 : end)];
+    yield [line, text.slice(start, text[end - 1] === "\r" ? end - 1 : end), newline === -1];
     start = end + 1;
   }
 }
