@@ -110,8 +110,12 @@ function SaveButtons({ session }: SessionProps) {
   const { step } = session.playback;
   async function saveAsTrace(): Promise<string> {
     const untouched = session.getUntouchedTrace();
-    if (untouched !== null) return saveTrace(untouched, savedTraceName);
-    return saveTrace(await saveBranch(session.getPlayedBranch()), "what-if.trace.json");
+    if (untouched !== null) return saveTrace(untouched, savedTraceName, session.moduleFiles);
+    return saveTrace(
+      await saveBranch(session.getPlayedBranch()),
+      "what-if.trace.json",
+      session.moduleFiles,
+    );
   }
   function run(save: () => Promise<string> | string): void {
     session.saveLink();

@@ -3,16 +3,16 @@
 import type { Trace } from "#traces/format/documents.ts";
 import { withEvents } from "#traces/render/counterexample.ts";
 import { formatStepUrlHash } from "#traces/render/html/page-helpers.tsx";
-import { formatReplayCommand } from "#traces/render/replay-command.ts";
+import { formatReplayCommand, type ModuleFiles } from "#traces/render/replay-command.ts";
 
 function download(name: string, text: string): void {
   const href = URL.createObjectURL(new Blob([text]));
   Object.assign(document.createElement("a"), { href, download: name }).click();
 }
 
-export function saveTrace(trace: Trace, name: string): string {
+export function saveTrace(trace: Trace, name: string, modules?: ModuleFiles): string {
   download(name, JSON.stringify(withEvents(trace)));
-  return `To verify it: ${formatReplayCommand(trace, name)}`;
+  return `To verify it: ${formatReplayCommand(trace, name, modules)}`;
 }
 
 export async function copyLink(step: number): Promise<string> {

@@ -14,6 +14,7 @@ import { attempt } from "es-toolkit";
 import type { PlaygroundStart } from "#traces/render/html/page-data.ts";
 import { prefersReducedMotion, type Playback } from "#traces/render/html/playback.ts";
 import type { Trace } from "#traces/format/documents.ts";
+import type { ModuleFiles } from "#traces/render/replay-command.ts";
 import { cutBranch, type Branch } from "./branch.ts";
 import { locateInLesson, type LessonPlace } from "./lesson.tsx";
 import {
@@ -84,6 +85,10 @@ export class Session {
   move(kind: Move["kind"], argument: string | number = ""): void {
     const move = { after: this.countKeptSteps(), kind, argument: String(argument) };
     this.#tryMove(() => makeMove(this.#requirePosition(), move));
+  }
+
+  get moduleFiles(): ModuleFiles | undefined {
+    return this.page.data.options?.moduleFiles;
   }
 
   get canUndo(): boolean {

@@ -6,14 +6,25 @@ import { quoteForShell } from "#traces/util/shell.ts";
 /** The name under which a page saves its own trace. */
 export const savedTraceName = "saved.trace.json";
 
-/** Returns a command such as "npx quorate replay a.json --variant MODULE". A trace has no path of its module. */
-export function formatReplayCommand(trace: Trace, path: string): string {
-  const { rollout, claim } = trace;
+/** The file of each module by its hash. A trace has only the hash. */
+export type ModuleFiles = Readonly<Record<string, string>>;
+
+/** Lists the hashes of the user's modules that a replay needs. */
+export function listModuleHashes(trace: Trace): string[] {
+  const { rollout } = trace;
   const variants = rollout ? [rollout.from, rollout.to] : [{ ...trace, name: trace.variant }];
-  const modules = variants.filter(({ name, rules }) => rules.module && !name.startsWith("mutant:"));
+  return variants.flatMap(({ name, rules }) =>
+    name.startsWith("mutant:") ? [] : (rules.module ?? []),
+  );
+}
+
+/** Returns a command such as "npx quorate replay a.json --variant b.mjs". MODULE stands for an unknown file. */
+export function formatReplayCommand(trace: Trace, path: string, files: ModuleFiles = {}): string {
+  const { claim } = trace;
+  const modules = listModuleHashes(trace).map((hash) => files[hash] ?? "MODULE");
 
   const words = [`npx quorate replay ${quoteForShell(path)}`];
-  words.push(...modules.map(() => "--variant MODULE"));
+  words.push(...modules.map((file) => `--variant ${quoteForShell(file)}`));
   if (claim.propertyFile !== undefined && modules.length === 0)
     words.push(`--property ${quoteForShell(claim.propertyFile)}`);
   return words.join(" ");

@@ -36,7 +36,7 @@ import { createCheckedStart } from "./checked-start.ts";
 import { parseScript, type ParsedModule } from "./parse.ts";
 
 /** A module, with all that this file derives from its code. */
-export interface CompiledModule extends LoadedModule, Pick<ParsedModule, "script"> {
+export interface CompiledModule extends LoadedModule, Pick<ParsedModule, "file" | "script"> {
   readonly constants: TermAndIndexConstants;
   /** The statements whose coverage is measured. Only a file has any. */
   readonly statements: readonly ModuleStatement[];
@@ -104,6 +104,7 @@ export function registerModule(parsed: ParsedModule, hash: string): CompiledModu
     design: findCompiledModule(hash)?.design ?? createDesign(parsed),
     constants,
     statements: evaluated.statements,
+    file,
     script,
     unusedProperties: listUnusedProperties(evaluated),
     omitsStep: written.step === undefined,

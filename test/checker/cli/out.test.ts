@@ -87,3 +87,16 @@ slowTest("incident saves or prints only its trace", async (context) => {
   expect(JSON.parse(read(file))).toMatchObject(JSON.parse(out) as object);
   expect(err).toContain("c had no leader");
 });
+
+slowTest("the command on the page of a module's trace replays it", async (context) => {
+  const directory = createTempDirectory(context);
+  const module = "test/corpus/fail/default-check/forget-vote.variant.ts";
+  const options = "--scenario leader-down --property ElectionRounds:0 --jobs 1 --quiet".split(" ");
+  await runQuorate("check", module, ...options, "--out", directory);
+
+  const html = /class="command">(.*?)<\/code>/.exec(read(join(directory, "index.html")))![1]!;
+  const [, , command, , ...shown] = html.replaceAll(/<[^>]*>/g, "").split(" ");
+  expect(shown).toEqual(["--variant", module]);
+  const { code } = await runQuorate(command!, join(directory, "trace.json"), ...shown);
+  expect(code).toBe(0);
+});
