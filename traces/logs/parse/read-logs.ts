@@ -23,6 +23,7 @@ import type { LogHistory, MemberAlias, MemberHistory } from "#traces/logs/histor
 import { inferClusterSize, listMembersWithoutLog } from "#traces/logs/history/membership.ts";
 import { detectSettings } from "#traces/logs/history/settings.ts";
 import { groupToMap } from "#traces/util/group.ts";
+import { startTimeout } from "#traces/util/timeout.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { orderDayAndMonth } from "./day-and-month.ts";
 import { joinRotatedLogs, rejectOverlappingFiles } from "./line-order.ts";
@@ -49,12 +50,6 @@ export interface LogReadOptions {
 
 /** A record and its analysis take about 2 kB, and an election has about 30 records. */
 const defaultMaxRecords = 40_000;
-
-/** Node's timers overflow beyond this. */
-const maxTimerMs = 2 ** 31 - 1;
-
-export const startTimeout = (seconds = Infinity): AbortSignal =>
-  AbortSignal.timeout(Math.min(Math.ceil(1000 * seconds), maxTimerMs));
 
 /**
  * Parses logs into a history. The path "-" is standard input.
