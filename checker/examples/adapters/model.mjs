@@ -85,6 +85,7 @@ class Cluster {
     const key = `${size} ${voters} ${hasSmallAppends}`;
     if (!models.has(key))
       models.set(key, createModel(size, voters, hasSmallAppends, hasMembership));
+    this.size = size;
     this.members = models.get(key).map((model) => new Member(this, model));
     this.note = hasSmallAppends ? "one entry in each append" : "appends of any size";
   }
@@ -212,7 +213,8 @@ class Member {
 
     const { node, sent, readStates = [] } = result;
     this.node = node;
-    this.sent.push(...sent);
+    // The spare of a sole voter is no member of the run.
+    this.sent.push(...sent.filter(({ to }) => to <= this.cluster.size));
     for (const { context, index } of readStates)
       if (this.reads.get(context) === null) this.reads.set(context, index);
     if (node.log !== before.log) {
