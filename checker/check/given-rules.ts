@@ -10,7 +10,11 @@ import { attempt, uniq, without } from "es-toolkit";
 import { listChangedRules } from "#checker/core/variant-steps/base-rules.ts";
 import { findBypassedRule, listRulesOfStep } from "#checker/methods/sampling/bypassed-rules.ts";
 import type { SampleScope } from "#checker/methods/scopes.ts";
-import { findMissingOccasion, type Occasion } from "#checker/options/idle-rules.ts";
+import {
+  findMissingOccasion,
+  findUnsupportedOccasion,
+  type Occasion,
+} from "#checker/options/idle-rules.ts";
 import { findRuleOfSuffix } from "#checker/options/suffixes.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { RaftVariant } from "#model/cluster/variants/variants.ts";
@@ -45,6 +49,19 @@ export function rejectBypassedRules(question: Question): void {
       throw new UsageError(
         `${variant.name} declares the rule ${rule}, which has no effect: only base and the helpers obey a rule, and the step handles those inputs by itself. Write that behavior in the step, and remove the declaration.`,
       );
+  }
+}
+
+/** @throws UsageError if a suffix is about a feature that its variant has declared unsupported. */
+export function rejectUnsupportedSuffixes({ variant }: Question): void {
+  for (const each of variant.rollout ? [variant.rollout.to, variant.rollout.from] : [variant]) {
+    for (const { text, rule } of listSuffixes(each)) {
+      const occasion = findUnsupportedOccasion(rule, each.rules);
+      if (occasion !== undefined)
+        throw new UsageError(
+          `${each.name}: ${text} has no effect without ${occasion.noun}, and the variant declares "${occasion.feature}" unsupported.`,
+        );
+    }
   }
 }
 

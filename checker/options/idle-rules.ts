@@ -8,9 +8,11 @@
 import { listMemberSpecs } from "#model/cluster/scenarios/initial-state.ts";
 import {
   hasPowerLosses,
+  resolveMemberRules,
   scenarioHasMembershipChanges,
 } from "#model/cluster/scenarios/scenarios.ts";
 import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
+import { supports, type OptionalFeature } from "#model/cluster/variants/unsupported.ts";
 import { findModule } from "#model/cluster/variants/variant-modules.ts";
 import type { VersionRules } from "#model/raft/rules.ts";
 
@@ -20,6 +22,8 @@ export interface Occasion {
   readonly noun: string;
   /** The options of a check that has it. */
   readonly options: string;
+  /** No check has it for a variant that declares this unsupported. */
+  readonly feature?: OptionalFeature;
   readonly mayOccur: (setup: ModelSetup) => boolean;
 }
 
@@ -32,18 +36,21 @@ const powerLoss: Occasion = {
 const read: Occasion = {
   noun: "a read",
   options: "--scenario reads",
+  feature: "reads",
   mayOccur: ({ scenario }) => Boolean(scenario.budgets.reads),
 };
 
 const membershipChange: Occasion = {
   noun: "a membership change",
   options: "--scenario competing-changes",
+  feature: "membership",
   mayOccur: (setup) => scenarioHasMembershipChanges(setup.scenario) || mayProposeChanges(setup),
 };
 
 const jointChange: Occasion = {
   noun: "a joint change",
   options: "--scenario competing-changes",
+  feature: "membership",
   mayOccur(setup) {
     const { budgets, steps = [], cluster = [] } = setup.scenario;
     const logged = cluster.flatMap(({ log }) => log.flatMap(({ change }) => change ?? []));
@@ -56,6 +63,7 @@ const jointChange: Occasion = {
 const snapshot: Occasion = {
   noun: "a snapshot",
   options: "--scenario rejoin-far-behind",
+  feature: "snapshots",
   mayOccur(setup) {
     const members = listSpecs(setup);
     const lowestCommit = Math.min(...members.map(({ commit }) => commit));
@@ -82,6 +90,18 @@ const restart: Occasion = {
     scenarioHasMembershipChanges(setup.scenario),
 };
 
+const preVote: Occasion = {
+  noun: "PreVote",
+  options: "--set preVote=true",
+  mayOccur: (setup) => mayHaveSetting(setup, "preVote"),
+};
+
+const checkQuorum: Occasion = {
+  noun: "CheckQuorum",
+  options: "--set checkQuorum=true",
+  mayOccur: (setup) => mayHaveSetting(setup, "checkQuorum"),
+};
+
 /** The other rules are about elections and replication, which every scenario can have. */
 const occasionByRule: Partial<Record<keyof VersionRules, Occasion>> = {
   fsync: powerLoss,
@@ -98,6 +118,10 @@ const occasionByRule: Partial<Record<keyof VersionRules, Occasion>> = {
   snapshotEnds: snapshot,
   timeoutNow: transfer,
   restartTicks: restart,
+  lowerTermPreVote: preVote,
+  preVoteGrantTerm: preVote,
+  preCandidateKeeps: preVote,
+  lease: checkQuorum,
 };
 
 /** Returns what a rule is about if none of some models has that, and otherwise undefined. */
@@ -108,6 +132,17 @@ export function findMissingOccasion(
   const occasion = occasionByRule[rule as keyof VersionRules];
   return occasion && !setups.some(occasion.mayOccur) ? occasion : undefined;
 }
+
+/** Returns what a rule is about if a variant has declared that unsupported, and otherwise undefined. */
+export function findUnsupportedOccasion(rule: string, rules: VersionRules): Occasion | undefined {
+  const occasion = occasionByRule[rule as keyof VersionRules];
+  return occasion?.feature && !supports(rules, occasion.feature) ? occasion : undefined;
+}
+
+/** A module may pass the setting to its base. */
+const mayHaveSetting = (setup: ModelSetup, name: "preVote" | "checkQuorum"): boolean =>
+  setup.variant.rules.module !== undefined ||
+  resolveMemberRules(resolveSetupRules(setup), setup.scenario).some((rules) => rules[name]);
 
 const listSpecs = (setup: ModelSetup) => listMemberSpecs(resolveSetupRules(setup), setup.scenario);
 

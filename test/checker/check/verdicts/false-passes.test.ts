@@ -113,7 +113,36 @@ slowTest("a user's false invariant fails, although it holds in rejoin", async ()
   expect(culprit).toMatchObject({ verdict: "violated", property: "LeaderCommitHighest" });
 });
 
+slowTest("so does one that is false only while a majority is down", async () => {
+  const property = {
+    name: "LeaderHasMajority",
+    description: "While a leader runs, a majority does.",
+    checkState: ({ members }: { members: readonly { up: boolean; role: string }[] }) => {
+      const running = members.filter(({ up }) => up);
+      return running.length === 1 && running[0]!.role === "leader" ? "it is alone" : null;
+    },
+  };
+  const { culprit } = await runSearch("etcd-3.6", "any-crashes", { properties: [property] });
+  expect(culprit).toMatchObject({ verdict: "violated", property: "LeaderHasMajority" });
+});
+
 // Rules without effect
+
+test.for([
+  ["etcd-3.4", "lowerTermPreVote=ignored", "PreVote"],
+  ["etcd-3.6+no-check-quorum", "lease=none", "CheckQuorum"],
+])("%s refuses --set %s", ([variant, item, noun]) => {
+  expect(() => planFor(variant!, { set: [item!] })).toThrow(`has no effect without ${noun}`);
+});
+
+test("one member with PreVote lets the rules about it take effect", () => {
+  const set = ["lowerTermPreVote=ignored", "mn-1.preVote=true"];
+  expect(planFor("etcd-3.4", { set }).tasks).not.toEqual([]);
+});
+
+test("a suffix about a feature that a module lacks is refused", () => {
+  expect(() => planFor(`${paperRaft}+lease-reads`)).toThrow('declares "reads" unsupported');
+});
 
 test.for([
   ["fsync=never", "a power loss"],
