@@ -21,7 +21,7 @@ const maxReasonLength = 300;
 const minRunsWithoutWrite = 10;
 
 /** Formats a count such as "4,120 elections". */
-export const formatAmount = (count: number, noun: string): string =>
+const formatAmount = (count: number, noun: string): string =>
   `${formatWithThousandsSeparators(count)} ${noun}${count === 1 ? "" : "s"}`;
 
 export const showCommand = (command: readonly string[]): string => toPlainLine(command.join(" "));
