@@ -8,6 +8,7 @@ import {
   campaign,
   ignore,
   isMessage,
+  send,
   stepDown,
   update,
   type VariantModule,
@@ -90,6 +91,34 @@ extendedTest.for([3, 2])("the model repeats every case of %i voters", (count, co
     expect(trace.steps.some(({ action }) => action.kind === "read")).toBe(true);
   }
 });
+
+slowTest(
+  "the trace of a run has its notices, and the messages that members send as they start",
+  () => {
+    const module: VariantModule<unknown, "peerDown"> = {
+      extends: "etcd-3.6",
+      inputs: { peerDown: { peer: "down" } },
+      step(node, input, rules, base) {
+        if (input.kind === "peerDown")
+          return input.peer === node.lead ? stepDown(ignore(node), input, rules) : ignore(node);
+        const result = base(node, input, rules);
+        // The next member is still down when it is sent, if they all restart at once.
+        const next = (node.id % 3) + 1;
+        return input.kind === "restart" ? send(result, next, "MsgHeartbeatResp") : result;
+      },
+    };
+    const variant = define(module as VariantModule);
+    const { setup } = planComparison(variant, { members: 3 }).tasks[0]!;
+    const runner = new CaseRunner(setup, { seed: 1, latency: 0.1, records: true });
+    const leaderCrashes = listCasesOf(variant, 3).find(({ kind }) => kind === "crash")!;
+    const { trace } = recordRun(runner, leaderCrashes, 0, "elections")!;
+
+    expect(trace.reason).not.toContain("cannot repeat");
+    expect(trace.steps.filter(({ action }) => action.kind === "notice")).toHaveLength(2);
+    expect(trace.scenarioSettings).toMatchObject({ queuesWhileDown: true });
+    expect(verifyTrace(trace)).toMatchObject({ ok: true });
+  },
+);
 
 // The statistics
 
