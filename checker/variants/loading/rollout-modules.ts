@@ -23,7 +23,7 @@ export function ensureJoined(
   if (known && joinedModules.get(known)!.every((end, i) => end === ends[i])) return known;
 
   const joined = joinVariants(name, rollout, ensureLoaded);
-  const module = { ...joined, statements: [], unusedProperties: [], script: null };
+  const module = { ...joined, statements: [], unusedProperties: [], file: name, script: null };
   joinedModules.set(module, ends);
   registerVariantModuleTransitions(hash, module);
   return module;
