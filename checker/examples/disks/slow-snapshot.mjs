@@ -1,6 +1,8 @@
 // A follower copies a snapshot in the background, and then replaces its log with it. Meanwhile it goes on
 // accepting entries, so it loses them, although it has acknowledged them (akka-entity-replication#133).
 // The fix is to add "MsgApp" to this list.
+//
+// Every copy is slow, and not just some, so that every search meets a slow one.
 import { ignore, isMessage, update } from "quorate";
 
 const refusedWhileCopying = ["MsgSnap"];
