@@ -1,4 +1,4 @@
-/** Drives the cluster by hand: every message arrives at once, and the first timeout expires early. */
+/** Scripts an election: every message arrives at once, and the first timeout expires early. */
 
 import { createCluster } from "quorate";
 

@@ -1,5 +1,5 @@
 /**
- * Builds executions and models by hand. They need not follow the rules of Raft, so they can show the
+ * Builds scripted executions and models. They need not follow the rules of Raft, so they can show the
  * judge and the properties what no correct search would.
  */
 

@@ -50,7 +50,7 @@ const upgradeStep = ({ index, ...step }: Fields): Fields => ({
   ...mapKeys(step, (_, name) => (name === "log" ? "logLines" : name)),
 });
 
-/** A lasso of version 4 went on for a second iteration of its cycle. A replay now takes that by itself. */
+/** A lasso of version 4 has a second iteration of its cycle, which a replay takes by itself. */
 function endWithCycle(trace: Fields): Fields {
   const { claim, steps } = trace;
   if (!isPlainObject(claim) || !isPlainObject(claim["cycle"]) || !Array.isArray(steps))

@@ -1,5 +1,5 @@
 /**
- * Tests the renumbering of terms and log indexes on hand-built states. Renumbering keeps adjacent
+ * Tests the renumbering of terms and log indexes on staged states. Renumbering keeps adjacent
  * indexes adjacent, and gives every larger gap the same fixed length (`largeGap` in
  * gaps.ts).
  */

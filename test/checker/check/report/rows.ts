@@ -1,4 +1,4 @@
-/** Builds the rows of a check by hand, so that their wording can be tested without a search. */
+/** Builds staged rows of a check, so that their wording can be tested without a search. */
 
 import type { Bounds } from "#checker/check/bounds.ts";
 import type { CheckOptions } from "#checker/check/check-options.ts";

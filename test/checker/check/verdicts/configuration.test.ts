@@ -1,6 +1,6 @@
 /**
- * Regression tests for bugs in which an option was ignored or misinterpreted, so that the verdict
- * applied to a different model than the one the user had requested.
+ * Tests that no option is ignored or misinterpreted. Otherwise the verdict would apply to a different
+ * model than the one that the user has requested.
  */
 
 import { expect, test } from "vitest";

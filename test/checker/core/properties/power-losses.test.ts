@@ -1,4 +1,4 @@
-/** Tests what the invariants make of hand-written histories in which member 1 loses power. */
+/** Tests what the invariants make of scripted histories in which member 1 loses power. */
 
 import { expect, test } from "vitest";
 
