@@ -127,7 +127,9 @@ export function decideVerdict(
       if (finding.property.kind === "transfer" && !task.mustDecide)
         return { verdict: "not checked", reason: "the leader accepts no transfer" };
       // The suite also reads from a sole voter, whose reads can be stale without any other member's term.
-      if (finding.vacuity === "noRelevantRead" && !task.mustDecide) return { verdict: "holds" };
+      // Its search says nothing about reads after a change of leader, so it must not outrank one that does.
+      if (finding.vacuity === "noRelevantRead" && !task.mustDecide)
+        return { verdict: "none found", reason: vacuityDescriptions[finding.vacuity] };
       // If no execution on any network exercises an invariant, the variant never does what that is about.
       const verdict = finding.vacuity === "onAnyNetwork" ? "unknown" : "vacuous";
       return { verdict, reason: vacuityDescriptions[finding.vacuity] };

@@ -7,7 +7,7 @@
  * bounds of its trace.
  */
 
-import { omit, pickBy, sumBy } from "es-toolkit";
+import { omit, pickBy, sumBy, uniq } from "es-toolkit";
 
 import { createUnreducedStateMachine } from "#checker/core/exhaustive/traces/concretize.ts";
 import { markDifferences } from "#checker/core/variant-steps/differences.ts";
@@ -83,7 +83,7 @@ export function allowFaults(setup: ModelSetup, steps: readonly RunStep[]): Model
     // This budget also makes the members track their membership, as they did in the run.
     reconfigurations: Math.max(count("change"), setup.scenario.budgets.reconfigurations ?? 0),
   };
-  const scenario: Writable<Scenario> = omit(setup.scenario, ["appliesLate"]);
+  const scenario: Writable<Scenario> = omit(setup.scenario, ["appliesLate", "snapshotIndexes"]);
   scenario.budgets = { ...zeroFaultBudgets, ...pickBy(needed, Boolean) };
   if (count("pauseApply") > 0) scenario.appliesLate = true;
 
@@ -91,6 +91,11 @@ export function allowFaults(setup: ModelSetup, steps: readonly RunStep[]): Model
     action.kind === "cut" ? { from: action.member, ...action.link! } : [],
   );
   if (cutLinks.length > 0) scenario.flappingLinks = cutLinks;
+
+  const snapshotIndexes = steps.flatMap(({ action }) =>
+    action.kind === "compact" ? (action.index ?? []) : [],
+  );
+  if (snapshotIndexes.length > 0) scenario.snapshotIndexes = uniq(snapshotIndexes);
 
   const outlived = steps.map((_, position) => listOutlived(steps, position));
   if (outlived.some(({ crash }) => crash)) scenario.messagesOutliveCrashes = true;

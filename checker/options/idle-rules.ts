@@ -90,6 +90,16 @@ const restart: Occasion = {
     scenarioHasMembershipChanges(setup.scenario),
 };
 
+const fullWindow: Occasion = {
+  noun: "a full window of appends",
+  options: "a scenario file that sets maxInflight",
+  // Only single entries, or a module's own appends, can fill the usual window.
+  mayOccur: ({ variant, scenario }) =>
+    scenario.maxInflight !== undefined ||
+    scenario.oneEntryPerAppend ||
+    variant.rules.module !== undefined,
+};
+
 const preVote: Occasion = {
   noun: "PreVote",
   options: "--set preVote=true",
@@ -116,6 +126,7 @@ const occasionByRule: Partial<Record<keyof VersionRules, Occasion>> = {
   jointChanges: jointChange,
   snapshotStarts: snapshot,
   snapshotEnds: snapshot,
+  fullWindow,
   timeoutNow: transfer,
   restartTicks: restart,
   lowerTermPreVote: preVote,

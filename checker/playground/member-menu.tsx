@@ -179,7 +179,7 @@ function describeAction(action: ClusterAction, { trace: { members } }: Branch): 
       if (!action.writes) return null;
       return `restarts after ${formatCountWithNoun(action.writes, "write")} of a step`;
     case "compact":
-      return "compacts its log";
+      return action.index ? `compacts its log up to entry ${action.index}` : "compacts its log";
     case "transfer":
       return `hands over to ${nameOf(action.to)}`;
     case "change":

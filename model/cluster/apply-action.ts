@@ -65,7 +65,7 @@ export function isPossible(member: Member, action: MemberAction, rules: RaftRule
     case "reportSnapshot":
       return node.progress.some(({ id, state }) => id === action.to && state === "snapshot");
     case "compact":
-      return compactNode(node) !== null;
+      return compactNode(node, action.index) !== null;
     case "pauseApply":
       return pauseApply(node) !== null;
     case "resumeApply":
@@ -124,7 +124,7 @@ export function applyAtServer(
     case "retryRead":
       return awaitReadIndex(member, action.context);
     case "compact":
-      return copyMember(member, { node: compactNode(node)! });
+      return copyMember(member, { node: compactNode(node, action.index)! });
     case "pauseApply":
       return copyMember(member, { node: pauseApply(node)! });
     case "stallDisk":

@@ -10,7 +10,7 @@
  * The selection changes only what a table tells. A trace keeps all differences, and `--verbose` shows them.
  */
 
-import { countBy, uniq } from "es-toolkit";
+import { countBy, isEqual, uniq } from "es-toolkit";
 
 import type { Trace, TraceStep } from "#traces/format/documents.ts";
 import type { TraceMemberState, TraceMessage } from "#traces/format/model-schema.ts";
@@ -31,10 +31,11 @@ export function keepRelevantDifferences(
     const { differences } = step.traceStep;
     // Older traces have only the names of the fields.
     if (differences === undefined) return step;
-    // Whatever happens in a cycle may be what undoes all progress.
-    if (step.index >= (timeline.cycleStart ?? Infinity)) return step;
+    const eventful = differences.filter((each) => !differsInRefusals(each));
+    // Whatever else happens in a cycle may be what undoes all progress.
+    if (step.index >= (timeline.cycleStart ?? Infinity)) return withDifferences(step, eventful);
 
-    const relevant = isAboutSafety ? selectRisks(differences, step) : differences;
+    const relevant = isAboutSafety ? selectRisks(eventful, step) : eventful;
     const isRoutine = (each: Difference) =>
       routineTopics.includes(nameTopic(each)) && !(isAboutSafety && nameTopic(each) === "progress");
     return withDifferences(
@@ -67,6 +68,12 @@ function listRoutineTopics(steps: readonly TimelineStep[]): string[] {
   );
   const counts = countBy(topics, (topic) => topic);
   return bookkeepingTopics.filter((topic) => (counts[topic] ?? 0) >= minRoutineSteps);
+}
+
+/** Most libraries record only the votes that were granted. */
+function differsInRefusals({ field, value, base }: Difference): boolean {
+  const listGrants = (votes: string) => votes.match(/\{[^{}]*, granted\}/g);
+  return field === "votes" && isEqual(listGrants(value), listGrants(base));
 }
 
 // A violation of safety

@@ -22,10 +22,13 @@ const { fault, flap } = edgeLabelFlags;
 /** Lists the faults of a responsive member and of its links, and their repairs. */
 export function listFaults(member: Member, context: TransitionContext): EnabledAction[] {
   const { id } = member.node;
-  const { appliesLate } = context.scenario;
+  const { appliesLate, snapshotIndexes = [] } = context.scenario;
   const isTarget = mayFail(member, context);
   return [
     enable({ kind: "compact", member: id }, "compactions"),
+    ...snapshotIndexes.map((index) =>
+      enable({ kind: "compact", member: id, index }, "compactions"),
+    ),
     enable({ kind: "peersConnect", member: id }),
     ...(isTarget ? [enable({ kind: "crash", member: id }, "crashes")] : []),
     // The stall of the disk has spent the budget.

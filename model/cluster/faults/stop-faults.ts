@@ -21,7 +21,10 @@ export const withoutFaults = (
   requests: Partial<FaultBudgets>,
 ): ModelSetup => ({
   variant,
-  scenario: { ...omit(scenario, ["appliesLate"]), budgets: { ...zeroFaultBudgets, ...requests } },
+  scenario: {
+    ...omit(scenario, ["appliesLate", "snapshotIndexes"]),
+    budgets: { ...zeroFaultBudgets, ...requests },
+  },
   searchConfig: overrideSearchConfig(defaultSearchConfig, { delay: "sync", capacity: 32 }),
 });
 

@@ -9,7 +9,7 @@
 import type { MemberReplacementStep } from "#model/cluster/config.ts";
 import type { BrokenLink } from "#model/cluster/member.ts";
 import type { UpgradeRule } from "#model/cluster/variants/upgrades.ts";
-import { noNode, asNodeId, type NodeId } from "#model/raft/ids.ts";
+import { noNode, asNodeId, type LogIndex, type NodeId } from "#model/raft/ids.ts";
 import type { ConfChange, VariantModuleState } from "#model/raft/node.ts";
 import type { MemberRuleOverrides, RaftRules, ClusterSettings } from "#model/raft/rules.ts";
 import type { FaultBudgets } from "./budgets.ts";
@@ -87,6 +87,8 @@ export interface Scenario {
   readonly queuesWhileDown?: true;
   /** Whether a message in flight survives a crash of its receiver. Only random executions use it. */
   readonly messagesOutliveCrashes?: true;
+  /** The indexes at which a compaction may end, apart from the applied one. Only random executions use it. */
+  readonly snapshotIndexes?: readonly LogIndex[];
   /**
    * Whether a member in `targets` is spared from faults while it is connected, and either leads or is a
    * candidate. Only the search for a follower's return uses it (checker/check/everyday-faults.ts).

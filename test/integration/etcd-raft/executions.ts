@@ -5,6 +5,8 @@
  * follow, and in nothing else.
  */
 
+import { pick } from "es-toolkit";
+
 import { withoutStateSpaceReductions } from "#checker/core/exhaustive/reductions.ts";
 import { noPanicInvariant } from "#checker/core/properties/invariants.ts";
 import { listDifferences } from "#checker/core/variant-steps/compare-steps.ts";
@@ -26,7 +28,7 @@ import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
 import { modelsDuplicatedReads } from "#model/cluster/variants/borrowed-rules.ts";
 import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import { mayLoseWrites } from "#model/raft/disk.ts";
-import type { NodeId } from "#model/raft/ids.ts";
+import type { LogIndex, NodeId } from "#model/raft/ids.ts";
 import type {
   InputWithChosenTimeouts,
   StepFunctionCall,
@@ -46,6 +48,8 @@ export interface Execution {
 export interface MemberStep {
   readonly kind: ClusterAction["kind"];
   readonly member: NodeId;
+  /** Where a compaction ends, unless that is the applied entry. */
+  readonly index?: LogIndex;
   /** What the model's Raft does in this step. An action such as a crash has no such part. */
   readonly raft?: RaftStep;
 }
@@ -73,10 +77,13 @@ export function readExecution(setup: ModelSetup, path: Path): Execution {
     const { kind, member } = step.action;
     return "draws" in step.action
       ? { kind, member, raft: toRaftStep(step, setup) }
-      : { kind, member };
+      : toServerStep(step.action);
   });
   return assertRepeatable({ setup, members: path.initial.localStates, steps });
 }
+
+const toServerStep = (action: Omit<MemberStep, "raft">): MemberStep =>
+  pick(action, ["kind", "member", "index"]);
 
 function toRaftStep(step: ClusterStep, setup: ModelSetup): RaftStep {
   const { action, sent, readStates } = step;
@@ -129,8 +136,9 @@ export function* drawExecutions(variant: RaftVariant, seed: number): Generator<E
     const runner = new ScheduleRunner(start, checked, [noPanicInvariant]);
     const execution = takeMoves(new Nemesis(runner, random), drawMoveCount(random)).at(-1)!;
     const steps = listRunSteps({ runner, execution, down: [] }, checked).map(
-      ({ action: { kind, member }, call }): MemberStep => {
-        if (call === undefined) return { kind, member };
+      ({ action, call }): MemberStep => {
+        if (call === undefined) return toServerStep(action);
+        const { kind, member } = action;
         const { node: before, input, result } = call;
         const after = { ...result, up: result.panic === null };
         const departs = variant.rules.module !== undefined && departsFromBase(call, variant);

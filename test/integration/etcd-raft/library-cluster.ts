@@ -11,6 +11,7 @@ import { groupBy } from "es-toolkit";
 import { messageKey } from "#model/cluster/keys/state-keys.ts";
 import { computeMaxElectionTimeout } from "#model/raft/election.ts";
 import type { NodeId } from "#model/raft/ids.ts";
+import { compactLog } from "#model/raft/membership.ts";
 import { isVoteRequestType, type Message } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
@@ -50,12 +51,14 @@ export class LibraryCluster {
   }
 
   /** Takes a step. Returns null if it does not concern the library, or if the library cannot take it. */
-  take({ kind, member: id, raft }: MemberStep): Outcome | null {
+  take({ kind, member: id, index, raft }: MemberStep): Outcome | null {
     const member = this.#members[id - 1]!;
     if (kind === "restart") member.up = true;
     if (!member.up) return null;
     if (raft !== undefined) return this.#takeRaftStep(id, raft);
     // An execution with a stalled disk is declined before it gets here.
+    if (kind === "compact" && index !== undefined)
+      return this.#run(id, { kind, end: compactLog(this.stateOf(id).node.log, index).base });
     if (kind === "compact" || kind === "pauseApply") return this.#run(id, { kind });
     if (kind !== "crash") return null;
     member.up = false;

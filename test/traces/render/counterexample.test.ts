@@ -158,6 +158,21 @@ test.for([
   expect([shows(rows!), shows(panel!)]).toStrictEqual([false, true]);
 });
 
+test.for([
+  ["[{from a, granted}]", false],
+  ["[{from a, granted}, {from b, granted}]", true],
+] as const)("in a cycle, the votes %s get a row only if the grants differ", ([value, isShown]) => {
+  const differences = [
+    { field: "votes", value, base: "[{from a, granted}, {from b}]" },
+    { field: "timeout", value: "5", base: "7" },
+  ];
+  const position = livelock.claim.cycle!.firstStep;
+  const step = { ...livelock.steps[position]!, differs: ["votes", "timeout"], differences };
+  const trace = { ...livelock, steps: livelock.steps.with(position, step) };
+  const table = formatCounterexample(trace).join("\n");
+  expect([table.includes("votes: "), table.includes("timeout: 5")]).toEqual([isShown, true]);
+});
+
 test("a row says so if a member grants a vote that its state does not record", () => {
   const step = livelock.steps.find(({ sent }) =>
     sent.some(({ type, reject }) => type === "MsgVoteResp" && !reject),

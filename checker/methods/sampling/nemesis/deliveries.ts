@@ -69,7 +69,7 @@ export function deliverWithFaults(nemesis: Nemesis, message: Message): void {
   const hasUnsyncedWrites = nemesis.node(receiver).disk?.status === "behind";
   if (hasUnsyncedWrites && random.happens(profile.powerLoss)) nemesis.losePower(receiver);
   const hasCommitted = nemesis.node(receiver).commit > commitBefore;
-  if (hasCommitted && random.happens(profile.compaction)) nemesis.act("compact", receiver);
+  if (hasCommitted && random.happens(profile.compaction)) nemesis.compact(receiver);
   if (random.happens(profile.duplicate)) nemesis.deliver(message);
   if (random.happens(profile.staleMessage)) deliverStaleMessage(nemesis, message);
   if (random.happens(profile.interruption)) interrupt(nemesis, receiver);

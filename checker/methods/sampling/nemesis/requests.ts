@@ -22,9 +22,11 @@ export function request(nemesis: Nemesis, kind: RequestMove, member: NodeId): vo
   const node = nemesis.node(member);
   switch (kind) {
     case "read":
-    case "compact":
     case "restart":
       return nemesis.act(kind, member);
+
+    case "compact":
+      return nemesis.compact(member);
 
     case "tick":
       return repeatUpTo(rules.electionTick, nemesis, kind, member);

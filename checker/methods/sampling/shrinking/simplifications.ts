@@ -205,6 +205,7 @@ const listSimplerRequests = ({ steps }: Candidate): Change[] =>
  */
 function simplifyRequest(action: ScheduleAction): ScheduleAction[] {
   if (action.kind === "restart" && action.upgrades) return [omit(action, ["upgrades"])];
+  if (action.kind === "compact" && action.index) return [omit(action, ["index"])];
   if (action.kind !== "change") return [];
   const { change, member, draw } = action;
   const write = { kind: "propose", member, draw } as const;

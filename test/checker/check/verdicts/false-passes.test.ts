@@ -46,6 +46,22 @@ slowTest.for([
   expect((await runSearch(defineChange("etcd-3.6+parallel-fsync"), search)).verdict).toBe("pass");
 });
 
+extendedTest(
+  "a random search ends snapshots at older entries too, and its trace replays",
+  async () => {
+    const { traces } = await runSearch(findCase("cowsql-af243f8"), "random-faults", {});
+    const trace = traces["LeaderCompleteness"]!;
+    expect(trace.steps.some(({ action }) => action.kind === "compact" && action.index)).toBe(true);
+    expect(replay(parseTrace(JSON.stringify(trace))).ok).toBe(true);
+  },
+);
+
+slowTest("the reads of a sole voter do not show that reads hold", async () => {
+  const { results } = await runSearch(defineChange("etcd-3.6+parallel-fsync"), "sole-voter");
+  const ofReads = results.filter(({ property }) => property === "LinearizableReads");
+  expect(ofReads.map(({ verdict }) => verdict)).toEqual(["none found"]);
+});
+
 test("a design may exclude the states in which a snapshot meets leftover entries", () => {
   const witness = join(repositoryRoot, "checker/examples/variants/witness-design.variant.ts");
   const verdicts = selectTasks(planFor(witness), "old-snapshot").omitted.map(
@@ -131,6 +147,7 @@ slowTest("so does one that is false only while a majority is down", async () => 
 test.for([
   ["etcd-3.4", "lowerTermPreVote=ignored", "PreVote"],
   ["etcd-3.6+no-check-quorum", "lease=none", "CheckQuorum"],
+  ["etcd-3.6", "fullWindow=freesOne", "a full window"],
 ])("%s refuses --set %s", ([variant, item, noun]) => {
   expect(() => planFor(variant!, { set: [item!] })).toThrow(`has no effect without ${noun}`);
 });

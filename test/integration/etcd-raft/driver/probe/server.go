@@ -36,6 +36,8 @@ type probeInput struct {
 	Draws   []int
 	// Timeout, unless it is 0, replaces the random timeout that the node has drawn.
 	Timeout int
+	// End is the entry at which a compaction ends, unless that is the applied one.
+	End *probeRun
 }
 
 type probeRules struct {
@@ -170,8 +172,12 @@ func (s *probeServer) handle(input probeInput) error {
 	case "pauseApply", "resumeApply":
 		s.isApplyPaused = input.Kind == "pauseApply"
 	case "compact":
-		s.fillSnapshot(probeSlot[pb.Snapshot](&s.snapshot), s.describeApplied())
-		probeCheck(s.Compact(s.applied))
+		point := s.describeApplied()
+		if input.End != nil {
+			point = *input.End
+		}
+		s.fillSnapshot(probeSlot[pb.Snapshot](&s.snapshot), point)
+		probeCheck(s.Compact(point.Last))
 	case "restart":
 		s.start(s.raw.raft.id, probeGet[uint64](s.snapshot.Metadata.Index))
 		for range input.Advance {
