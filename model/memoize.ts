@@ -3,10 +3,22 @@
 import { memoize } from "es-toolkit";
 
 /** Memoizes by object identity. Entries are garbage collected with their keys. */
-export function memoizeByObject<Key extends object, Value>(
+export const memoizeByObject = <Key extends object, Value>(
+  compute: (key: Key) => Value,
+): ((key: Key) => Value) => memoizeIn(new WeakMap(), compute);
+
+/**
+ * Like {@link memoizeByObject}, for keys that live as long as the function does, such as the interned nodes of a
+ * search. It keeps them alive, and so spares the collector a large WeakMap, which costs more than the lookups.
+ */
+export const memoizeByInterned = <Key extends object, Value>(
+  compute: (key: Key) => Value,
+): ((key: Key) => Value) => memoizeIn(new Map(), compute);
+
+function memoizeIn<Key extends object, Value>(
+  cache: WeakMap<Key, Value>,
   compute: (key: Key) => Value,
 ): (key: Key) => Value {
-  const cache = new WeakMap<Key, Value>();
   return (key) => {
     const cached = cache.get(key);
     if (cached !== undefined) return cached;

@@ -18,14 +18,15 @@ import {
   listActionsBeforeTick,
   listActionsAfterRestart,
   createRestart,
+  mayActBeforeTick,
 } from "#model/cluster/server-routine.ts";
 import type { NodeId } from "#model/raft/ids.ts";
 import type { Message } from "#model/raft/message.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 
-/** A tick or a delivery, and when it is due. */
+/** A tick or a delivery, and when it is due. A clock keeps its appointment, and moves it on with each tick. */
 interface Appointment {
-  readonly at: number;
+  at: number;
   readonly action: MemberAction & { readonly kind: "tick" | "deliver" };
 }
 
@@ -42,7 +43,7 @@ export abstract class TimedRun<Step extends Pick<MemberStep, "member" | "sent">>
     members: readonly Member[],
   ) {
     this.members = members.slice();
-    this.#lastArrivals = new Array<number>(members.length ** 2).fill(0);
+    this.#lastArrivals = new Array<number>(members.length ** 2).fill(-Infinity);
   }
 
   /** Lets the model apply an action, with random timeouts. Returns null if the action is not possible. */
@@ -71,21 +72,26 @@ export abstract class TimedRun<Step extends Pick<MemberStep, "member" | "sent">>
   wait(ticks: number, isOver?: () => boolean): void {
     const until = this.now + ticks;
     while (this.#agenda.length > 0 && this.#agenda.at(-1)!.at <= until && !isOver?.()) {
-      const { at, action } = this.#agenda.pop()!;
-      this.now = at;
-      if (action.kind === "tick") {
-        this.#schedule({ at: at + 1, action });
-        const routine = listActionsBeforeTick(
-          this.members,
-          action.member,
-          this.rules,
-          this.#awaitsSnapshot,
-        );
-        for (const each of routine) this.take(each);
-      }
-      this.take(action);
+      const appointment = this.#agenda.pop()!;
+      this.now = appointment.at;
+      if (appointment.action.kind === "tick") this.#prepareTick(appointment);
+      this.take(appointment.action);
     }
     this.now = until;
+  }
+
+  /** Schedules a member's next tick, and lets its server do what precedes this one. */
+  #prepareTick(appointment: Appointment): void {
+    appointment.at += 1;
+    this.#schedule(appointment);
+
+    const { members, rules } = this;
+    const { member } = appointment.action;
+    if (!mayActBeforeTick(members[member - 1]!, rules)) return;
+    const awaitsSnapshot = (peer: NodeId): boolean =>
+      this.hasInFlight(({ type, to }) => type === "MsgSnap" && to === peer);
+    for (const action of listActionsBeforeTick(members, member, rules, awaitsSnapshot))
+      this.take(action);
   }
 
   /** Starts the clocks of members that have just come up. */
@@ -124,9 +130,6 @@ export abstract class TimedRun<Step extends Pick<MemberStep, "member" | "sent">>
     this.#agenda = other.#agenda.map(({ at, action }) => ({ at: at + shift, action }));
     this.#lastArrivals = other.#lastArrivals.map((at) => at + shift);
   }
-
-  readonly #awaitsSnapshot = (member: NodeId): boolean =>
-    this.hasInFlight(({ type, to }) => type === "MsgSnap" && to === member);
 
   #send(from: NodeId, message: Message): void {
     const { to } = message;

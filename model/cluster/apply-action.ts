@@ -158,14 +158,13 @@ export function applyAtServer(
 
 /** @param writes - After a power loss, how many writes of a torn step are on the disk. */
 function boot(member: Member, writes: number, rules: RaftRules): Member {
-  const booted = copyMember(member, {
+  const { isNew, ...started } = member;
+  return copyMember(started, {
     node: member.up ? member.node : listRestartStates(member.node, rules)[writes]!,
     up: true,
     panic: null,
     pendingAdvanceTicks: countDeferredRestartTicks(rules),
   });
-  delete booted.isNew;
-  return booted;
 }
 
 /** Returns what an action does to the clock of its member. */

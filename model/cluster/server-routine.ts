@@ -28,6 +28,10 @@ export function listActionsAfterRestart({
   ];
 }
 
+/** If this returns false, {@link listActionsBeforeTick} has nothing, as for almost every tick. */
+export const mayActBeforeTick = ({ node }: Member, rules: RaftRules): boolean =>
+  rules.module !== undefined || node.progress.some(({ state }) => state === "snapshot");
+
 /**
  * Lists what precedes a member's tick. Its server reports on each snapshot that is no longer on its way, and its
  * module's failure detector reports each peer that is down or cut off.

@@ -23,7 +23,7 @@ import { nodeStateKey } from "#model/cluster/keys/state-keys.ts";
 import { copyMember, type Member } from "#model/cluster/member.ts";
 import { scenarioHasMembershipChanges, type Scenario } from "#model/cluster/scenarios/scenarios.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
-import { memoizeByObject } from "#model/memoize.ts";
+import { memoizeByInterned } from "#model/memoize.ts";
 import { noTerm } from "#model/raft/ids.ts";
 import { isResponseType, type Message, type ResponseType } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
@@ -51,7 +51,7 @@ export function createDeadMessageFilter(
     scenario.budgets.proposals + (scenario.budgets.compactions ?? 0) + network.dup > 0 ||
     scenarioHasMembershipChanges(scenario);
   const reusesReadIds = memberRules.some(({ repeatedRead }) => repeatedRead === "sameId");
-  const keyOf = memoizeByObject(nodeStateKey);
+  const keyOf = memoizeByInterned(nodeStateKey);
 
   function isDead({ node, serverReads }: Member, message: Message): boolean {
     const isReadResponse = message.type === "MsgReadIndexResp" && message.term <= node.term;

@@ -15,7 +15,7 @@
 import { nodeStateKey } from "#model/cluster/keys/state-keys.ts";
 import type { StepCache } from "#model/cluster/keys/step-cache.ts";
 import { knowsLeader, type Member } from "#model/cluster/member.ts";
-import { memoizeByObject } from "#model/memoize.ts";
+import { memoizeByInterned } from "#model/memoize.ts";
 import { createTimeoutWithLowerBound } from "#model/raft/election.ts";
 import type { Message } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
@@ -32,10 +32,10 @@ export function createEarlyTimerReset(
       .map(({ step }) => nodeStateKey(step.node))
       .join("|");
 
-  const prepareResets = memoizeByObject((node: NodeState) => {
+  const prepareResets = memoizeByInterned((node: NodeState) => {
     const restarted = { ...node, electionElapsed: 0 };
     const redrawn = { ...restarted, ...createTimeoutWithLowerBound(rules.electionTick, rules) };
-    const findReset = memoizeByObject((message: Message): NodeState => {
+    const findReset = memoizeByInterned((message: Message): NodeState => {
       const mayRedraw = node.role !== "follower" || message.type !== "MsgVote";
       const candidates = mayRedraw ? [redrawn, restarted] : [restarted];
       return candidates.find((reset) => deliver(reset, message) === deliver(node, message)) ?? node;

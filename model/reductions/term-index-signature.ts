@@ -16,7 +16,7 @@ import { mapValues, memoize } from "es-toolkit";
 
 import { listOwnNumbers } from "#model/cluster/keys/numbered-fields.ts";
 import type { Member } from "#model/cluster/member.ts";
-import { memoizeByObject } from "#model/memoize.ts";
+import { memoizeByInterned } from "#model/memoize.ts";
 import { noTerm } from "#model/raft/ids.ts";
 import { lastIndex, termAt } from "#model/raft/log.ts";
 import type { Message } from "#model/raft/message.ts";
@@ -98,10 +98,10 @@ export function createTermIndexSignatureFunction(
   const idOf = memoize((part: TermIndexSignature) => partsById.push(part) - 1, {
     getCacheKey: (part) => JSON.stringify(part),
   });
-  const idOfNode = memoizeByObject((node: NodeState) =>
+  const idOfNode = memoizeByInterned((node: NodeState) =>
     idOf(computeNodeSignature(node, abstractsCommits)),
   );
-  const idOfMessage = memoizeByObject((message: Message) =>
+  const idOfMessage = memoizeByInterned((message: Message) =>
     idOf(computeMessageSignature(message, abstractsCommits, copiesTerms)),
   );
   const serializeParts = memoize((ids: string) => {

@@ -26,6 +26,8 @@ interface Candidate {
   readonly benchmarkCase: BenchmarkCase;
   readonly minRuns: number;
   readonly pairs: Pair[];
+  /** Those of `pairs`, for each measure that counts in this case. */
+  tallies: readonly Tally[];
   tried: number;
 }
 
@@ -66,6 +68,7 @@ export class DifferenceSearch {
         benchmarkCase,
         minRuns: Math.ceil(effort * runs),
         pairs: [],
+        tallies: [],
         tried: 0,
       };
     });
@@ -126,18 +129,18 @@ export class DifferenceSearch {
       mapValues(outcome, ({ value }) => value),
     );
     pairs.push({ number, changed: changed!, base: base! });
+    const counted = benchmarkCase.input === undefined ? measures : lastingMeasures;
+    candidate.tallies = counted.map((measure) => tally(pairs, measure));
     for (const sign of this.#listSigns(candidate))
       if (sign.score >= scores.conclusive)
         this.found.push({ ...sign, benchmarkCase, pairs: [...pairs] });
   }
 
   /** Lists the measures whose differences lean to one side, and are not yet known. */
-  #listSigns({ benchmarkCase, pairs }: Candidate): Tally[] {
-    return (benchmarkCase.input === undefined ? measures : lastingMeasures)
-      .map((measure) => tally(pairs, measure))
-      .filter(
-        (sign) => sign.leans && !this.found.some((known) => explains(known, benchmarkCase, sign)),
-      );
+  #listSigns({ benchmarkCase, tallies }: Candidate): Tally[] {
+    return tallies.filter(
+      (sign) => sign.leans && !this.found.some((known) => explains(known, benchmarkCase, sign)),
+    );
   }
 }
 

@@ -21,6 +21,7 @@ export interface Pair {
 /** Returns how much worse the change is. An advantage that comes from a failure counts as none. */
 export function subtract({ changed, base }: Pair, measure: Measure): number {
   const difference = changed[measure] - base[measure];
+  if (difference === 0) return 0;
   const contradicts = (other: Measure) => difference * (changed[other] - base[other]) < 0;
   // A leader that never hands over serves without a pause, and a cluster that is stuck has few elections
   // and snapshots.
@@ -44,7 +45,9 @@ const negligibleTimeouts = 0.05;
 export function tally(pairs: readonly Pair[], measure: Measure): Tally {
   const differences = pairs.map((pair) => subtract(pair, measure));
   const squares = sumBy(differences, (each) => each ** 2);
-  const size = squares === 0 ? 0 : mean(differences);
+  if (squares === 0) return { measure, size: 0, score: 0, leans: false };
+
+  const size = mean(differences);
   // The report prints the plain means, so those must differ in the same direction.
   const plainSize = meanBy(pairs, ({ changed, base }) => changed[measure] - base[measure]);
   const sizeOfBoth = Math.min(Math.abs(size), Math.sign(size) * plainSize);

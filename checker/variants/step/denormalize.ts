@@ -24,8 +24,10 @@ import {
 } from "#model/cluster/keys/numbered-fields.ts";
 import { asLogIndex, asTerm, noTerm, type LogIndex, type Term } from "#model/raft/ids.ts";
 import type { StepFunctionCall } from "#model/raft/inputs.ts";
+import { createRun } from "#model/raft/log.ts";
 import type { Message } from "#model/raft/message.ts";
 import type { LogEntryRun, NodeState } from "#model/raft/node.ts";
+import { copyNode, copyWith } from "#model/raft/update.ts";
 import { isMergedTerm } from "#model/reductions/dead-terms.ts";
 import { locateLogTerm } from "#model/reductions/term-index-signature.ts";
 import type { TermsAndIndexes } from "./trial-values.ts";
@@ -141,12 +143,13 @@ function splitCall(
 function splitNode(node: NodeState, split: Split): NodeState {
   const { base, runs } = node.log;
   const term = termAfterSplit(base.term, base.last, split);
-  return { ...node, log: { base: { ...base, term }, runs: splitRuns(base.last, runs, split) } };
+  const log = { base: copyWith(base, { term }), runs: splitRuns(base.last, runs, split) };
+  return copyNode(node, { log });
 }
 
 function splitMessage(message: Message, split: Split): Message {
   const logTerm = termAfterSplit(message.logTerm, locateLogTerm(message), split);
-  return { ...message, logTerm, entries: splitRuns(message.index, message.entries, split) };
+  return copyWith(message, { logTerm, entries: splitRuns(message.index, message.entries, split) });
 }
 
 /** A run is a sequence of entries with one term. The first run begins just after `previousIndex`. */
@@ -160,6 +163,6 @@ function splitRuns(
     const spansSplit = first <= split.index && split.index < run.last;
     if (spansSplit && split.appliesTo(run.term))
       return [{ term: asTerm(run.term - 1), last: split.index }, run];
-    return [{ ...run, term: termAfterSplit(run.term, run.last, split) }];
+    return [createRun(termAfterSplit(run.term, run.last, split), run.last, run.change)];
   });
 }

@@ -10,7 +10,7 @@ import type { ModuleDeclarations } from "#checker/variants/types.ts";
 import { withNode, type RaftStepResult } from "#model/raft/inputs.ts";
 import { mergeEntryRuns } from "#model/raft/log.ts";
 import type { NodeState, VariantModuleState } from "#model/raft/node.ts";
-import { copyNode } from "#model/raft/update.ts";
+import { clearField, copyNode } from "#model/raft/update.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
 
 export class OwnStateCodec {
@@ -37,8 +37,7 @@ export class OwnStateCodec {
     // A trace must show how the durable fields differ from those on disk, even at their declared values.
     if (node.disk?.synced.own && node.disk.status !== "idle")
       return copyNode(node, { own: this.initialOwn });
-    // A copy omits an undefined field. `delete` would slow down all code that reads nodes.
-    Object.assign(node, { own: undefined });
+    clearField(node, "own");
     return copyNode(node);
   }
 

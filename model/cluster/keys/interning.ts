@@ -7,11 +7,16 @@ import type { SearchConfig } from "#model/cluster/config.ts";
 import type { InFlightMessage, Member } from "#model/cluster/member.ts";
 import { memoizeByObject } from "#model/memoize.ts";
 import type { EveryField } from "#model/raft/update.ts";
-import { createMemberKeyFunction, messageKey, nodeStateKey, readStateKey } from "./state-keys.ts";
+import {
+  computeMessageKey,
+  createMemberKeyFunction,
+  nodeStateKey,
+  readStateKey,
+} from "./state-keys.ts";
 
 const createStateInterners = () => ({
   nodes: createInterner(nodeStateKey),
-  messages: createInterner(messageKey),
+  messages: createInterner(computeMessageKey),
 });
 export type StateInterners = ReturnType<typeof createStateInterners>;
 

@@ -182,14 +182,15 @@ type MessageField =
   | ("type" | "from" | "to" | "term" | "logTerm" | "index" | "commit" | "reject" | "rejectHint")
   | ("entries" | "context" | "membership" | "own");
 
-export const messageKey = memoizeByObject(
-  (message: EveryField<Message, MessageField>): string =>
-    `${message.type} ${message.from} ${message.to} ${message.term} ${message.logTerm} ` +
-    `${message.index} ${message.commit} ${message.reject} ${message.rejectHint} ` +
-    `${runsKey(message.entries)} ${message.context} ` +
-    optional(message.membership && membershipKey(message.membership)) +
-    optional(message.own && JSON.stringify(message.own)),
-);
+/** For a caller that seldom meets one object twice. */
+export const computeMessageKey = (message: EveryField<Message, MessageField>): string =>
+  `${message.type} ${message.from} ${message.to} ${message.term} ${message.logTerm} ` +
+  `${message.index} ${message.commit} ${message.reject} ${message.rejectHint} ` +
+  `${runsKey(message.entries)} ${message.context} ` +
+  optional(message.membership && membershipKey(message.membership)) +
+  optional(message.own && JSON.stringify(message.own));
+
+export const messageKey = memoizeByObject(computeMessageKey);
 
 export function readStateKey(
   loop: EveryField<ReadIndexLoopState, "count" | "waiting" | "late">,

@@ -66,7 +66,7 @@ export function countSnapshotTicks(
   const ticks = isWaiting ? before + Number(isCounted) : 0;
   if (ticks === before) return localState;
   return ticks === 0
-    ? omit(localState, ["snapshotTicks"])
+    ? copyMember(omit(localState, ["snapshotTicks"]))
     : copyMember(localState, { snapshotTicks: ticks });
 }
 

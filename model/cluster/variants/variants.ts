@@ -108,8 +108,11 @@ export function explainLackOfJoint(variant: RaftVariant): string | null {
 /** Tests whether a variant is or extends a release before a minor version, whatever its rules are. */
 export function isReleaseBefore({ release, base }: RaftVariant, minor: "3.4" | "3.5"): boolean {
   const own = (release ?? base?.release)?.minor;
-  return own !== undefined && own.localeCompare(minor, "en", { numeric: true }) < 0;
+  return own !== undefined && readMinorNumber(own) < readMinorNumber(minor);
 }
+
+/** Every release that the model has is one of etcd 3. */
+const readMinorNumber = (minor: string): number => Number(minor.split(".")[1]);
 
 /** A release of etcd, such as `{ minor: "3.5", patch: 4 }`. Without a patch, it is the latest known one. */
 export interface Release {

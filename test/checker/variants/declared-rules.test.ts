@@ -136,7 +136,9 @@ describe("a FAIL", () => {
         "generated-starts",
       );
       expect(stateAnswer(row)).toContain("livelocks there too, though perhaps in another way.");
-      expect(chooseHint(row)).toMatch(/such as etcd-3\.6\..*unsupported: \["membership"\]/);
+      expect(chooseHint(row)).toContain('unsupported: ["membership"]');
+      // That base has PreVote, which this library lacks.
+      expect(chooseHint(row)).not.toContain("etcd-3.6");
     },
   );
 
