@@ -12,10 +12,12 @@ export const minimalFiles: Readonly<Record<UserFileKind, string>> = {
   };`,
   "property file": `
   export const property = {
-    name: "SomeoneRuns",
-    description: "At least one member is running.",
+    name: "LeaderHasTerm",
+    description: "Nobody leads in term 0.",
     checkState: ({ members }) =>
-      members.some(({ up }) => up) ? null : "all members are down",
+      members.some(({ role, term }) => role === "leader" && term === 0)
+        ? "a member leads in term 0"
+        : null,
   };`,
   scenario: `
   { "cluster": [

@@ -101,7 +101,11 @@ extendedTest.for([
     "check FILE --scenario rejoin --max-states 1 --property NoPanic",
     3,
   ],
-  ["a.mjs", "export {", "check etcd-3.6 --members 2 --election-tick 2 --property FILE"],
+  [
+    "a.mjs",
+    "export {",
+    "check etcd-3.6 --scenario rejoin --members 2 --election-tick 2 --property FILE",
+  ],
   ["a.edn", "{:process 0, :type :invoke, :f :cas, :value 1}", "validate FILE"],
 ] as const)(
   "the error in %s, %s, shows a valid file",

@@ -123,6 +123,18 @@ test.for([{}, { timing: { skew: 1, delay: 0 } }])(
   },
 );
 
+test.for([
+  ["etcd-3.6", claim],
+  [paperRaft, "ElectionRounds"],
+] as const)(
+  "%s is searched for %j with a timeout that the suite refuses",
+  ([variant, property]) => {
+    expect(() => planFor(variant, { electionTick: 2 })).toThrow("at least 3 ticks");
+    const { tasks } = planFor(variant, { electionTick: 2, properties: [property] });
+    expect(new Set(tasks.map(({ setup }) => setup.scenario.electionTick))).toEqual(new Set([2]));
+  },
+);
+
 slowTest("a user's false invariant fails, although it holds in rejoin", async () => {
   const options = { properties: [findCase("leader-commit-highest")] };
   const { culprit } = await runSearch("etcd-3.6", "random-faults/3", options);
