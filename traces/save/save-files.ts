@@ -32,6 +32,7 @@ export type FileTexts = ReadonlyMap<string, string>;
  * @throws UsageError if a file is in the way, or cannot be written.
  */
 export function saveFiles(directory: string, files: FileTexts): void {
+  rejectInputAsOutput(directory);
   for (const [name, text] of files) assertReplaceable(join(directory, name), text);
   writeFilesAtomic(
     directory,
