@@ -20,7 +20,8 @@ export function formatCommand(
 ): string {
   const fields = `{"op":"${op}","cluster":${cluster},"member":${member},"seed":${seed},"arg":${arg}`;
   if (message === undefined) return `${fields}}\n`;
-  return `${fields},"from":${message.from},"body":${JSON.stringify(message.body)}}\n`;
+  const { from, body } = message;
+  return `${fields},"from":${from},"body":${typeof body === "number" ? body : JSON.stringify(body)}}\n`;
 }
 
 /**

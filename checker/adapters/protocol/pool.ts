@@ -36,15 +36,16 @@ const watchIntervalMs = 50;
 export const maxLanes = 64;
 
 interface Request {
-  readonly command: Command;
-  readonly resolve: (answer: object) => void;
-  readonly reject: (error: unknown) => void;
+  readonly commands: readonly Command[];
+  readonly resolve: (lines: readonly string[]) => void;
 }
 
 export class Lane {
   /** The process that hosts the current run, or null if the lane is idle. */
   process: AdapterProcess | null = null;
   request: Request | null = null;
+  /** The answers to that request, once they have arrived. */
+  lines: readonly string[] = [];
 
   /** @param slot - The position of its process in the pool. */
   constructor(
@@ -52,13 +53,9 @@ export class Lane {
     readonly cluster: number,
   ) {}
 
-  /**
-   * Returns the answer to a command, as `parseAnswer` does.
-   *
-   * @throws AdapterDeath, LimitReachedError, or UsageError if the answer is wrong.
-   */
-  ask(command: Command): Promise<object> {
-    return new Promise((resolve, reject) => (this.request = { command, resolve, reject }));
+  /** Returns the line that answers each command. If some are missing, the `end` of the process says why. */
+  ask(commands: readonly Command[]): Promise<readonly string[]> {
+    return new Promise((resolve) => (this.request = { commands, resolve }));
   }
 }
 
@@ -126,16 +123,17 @@ export class AdapterPool {
 
   /** Hands a shift its answers, and sends its next commands. Returns false if it had nothing to do. */
   async #takeTurn(shift: Shift, start: RunStarter): Promise<boolean> {
-    const answers = new Map<Lane, string | undefined>();
-    for (const exchange of shift.exchanges) {
-      const lines = await exchange.answers;
-      exchange.lanes.forEach((lane, i) => answers.set(lane, lines[i]));
+    for (const { lanes, answers } of shift.exchanges) {
+      const lines = await answers;
+      let start = 0;
+      for (const lane of lanes)
+        lane.lines = lines.slice(start, (start += lane.request!.commands.length));
     }
 
-    let isActive = answers.size > 0;
+    let isActive = shift.exchanges.length > 0;
     let mayStart = this.#errors.length === 0;
     for (const lane of shift.lanes) {
-      if (lane.process !== null) this.#settle(lane, answers.get(lane));
+      if (lane.process !== null) this.#settle(lane);
       else if (mayStart) mayStart = this.#startRun(lane, start);
       isActive ||= lane.process !== null;
     }
@@ -146,17 +144,10 @@ export class AdapterPool {
     return isActive;
   }
 
-  #settle(lane: Lane, line: string | undefined): void {
-    const { command, resolve, reject } = lane.request!;
+  #settle(lane: Lane): void {
+    for (const line of lane.lines) this.options.onTraffic?.(line, "answer");
+    lane.request!.resolve(lane.lines);
     lane.request = null;
-    if (line === undefined) return reject(lane.process!.end);
-
-    this.options.onTraffic?.(line, "answer");
-    try {
-      resolve(parseAnswer(line, command));
-    } catch (error) {
-      reject(error);
-    }
   }
 
   #startRun(lane: Lane, start: RunStarter): boolean {
@@ -191,9 +182,13 @@ export class AdapterPool {
 
     return Array.from(lanesByProcess, ([process, own]) => {
       let lines = "";
-      for (const { request, cluster } of own) lines += formatCommand(request!.command, cluster);
+      let count = 0;
+      for (const { request, cluster } of own) {
+        for (const command of request!.commands) lines += formatCommand(command, cluster);
+        count += request!.commands.length;
+      }
       this.options.onTraffic?.(lines, "command");
-      return { process, lanes: own, answers: process.exchange(lines, own.length) };
+      return { process, lanes: own, answers: process.exchange(lines, count) };
     });
   }
 

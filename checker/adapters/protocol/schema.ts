@@ -85,6 +85,7 @@ export const helloSchema = Type.Object({
   ops: orNull(Type.Array(stringEnum(...optionalOps, ...requiredOps, "sync"))),
   network: Type.Optional(networkSchema),
   clusters: optional(flagSchema),
+  deterministic: optional(flagSchema),
   sizes: optional(Type.Array(memberSchema, { minItems: 1, description: "numbers of voters" })),
   limits: optional(Type.Array(stringEnum("two-voters", "own-quorums"))),
 });

@@ -1,12 +1,13 @@
 /** A cluster after the faults: every clock runs, and every message arrives within a tick. */
 
 import type { Random } from "#checker/methods/random.ts";
+import type { Message } from "./network.ts";
 import type { Run } from "./run.ts";
 
 /** Members that answer each other without end must not stop the clocks. */
 const maxDeliveriesPerTick = 100;
 
-export const drawSeed = (random: Random): number => random.drawInteger(2 ** 31);
+export const drawSeed = (random: Random): number => random.drawInteger(2 ** 31) | 0;
 
 export class CalmCluster {
   /** The number of ticks so far. */
@@ -39,18 +40,18 @@ export class CalmCluster {
   async tick(): Promise<void> {
     const { run, random } = this;
     this.now += 1;
-    for (const member of random.shuffle(this.running)) {
+    for (const member of this.running)
       if (this.#absent.delete(member)) await this.loseMessages(member);
-      await run.act("tick", member, drawSeed(random), 1);
-    }
+    await run.tickEach(random.shuffle(this.running), () => drawSeed(random));
 
-    for (let left = maxDeliveriesPerTick; left > 0; left -= 1) {
-      const message = run.network.inFlight.shift();
-      if (message === undefined) break;
-      const { from, to } = message;
-      const isLost = from !== to && (from === this.cutOff || to === this.cutOff);
-      if (!this.running.includes(to)) this.#absent.add(to);
-      else if (!isLost) await run.deliver(message, drawSeed(random));
+    for (let left = maxDeliveriesPerTick; left > 0 && run.network.inFlight.length > 0;) {
+      const wave = run.network.inFlight.splice(0, left);
+      left -= wave.length;
+      for (const { to } of wave) if (!this.running.includes(to)) this.#absent.add(to);
+      await run.deliverEach(
+        wave.filter((message) => this.#arrives(message)),
+        () => drawSeed(random),
+      );
     }
     if (run.network.inFlight.length > 0) this.floodedTicks += 1;
     this.#findLeader();
@@ -64,6 +65,11 @@ export class CalmCluster {
         await run.act("disconnect", member, drawSeed(random), peer);
       else run.network.breakLink(member, peer);
     }
+  }
+
+  #arrives({ from, to }: Message): boolean {
+    const isLost = from !== to && (from === this.cutOff || to === this.cutOff);
+    return !isLost && this.running.includes(to);
   }
 
   #findLeader(): void {

@@ -6,7 +6,7 @@
 
 import { range } from "es-toolkit";
 
-import { createAnswerError } from "#checker/adapters/protocol/lines.ts";
+import { createAnswerError, parseAnswer } from "#checker/adapters/protocol/lines.ts";
 import type { Lane } from "#checker/adapters/protocol/pool.ts";
 import { AdapterDeath } from "#checker/adapters/protocol/process.ts";
 import {
@@ -34,10 +34,23 @@ export interface RunOptions {
   readonly patience: number;
   /** The number of commands that are left, for all runs that share this object. */
   readonly budget: { left: number };
+  /** Whether commands that are known in advance leave together, which saves their round trips. */
+  readonly sendsAhead?: boolean;
 }
+
+/** A command, and the step that gives it. The first starts of the members belong to none. */
+export interface Order extends Command {
+  readonly step: Step | undefined;
+  readonly message: Message | undefined;
+}
+
+/** An adapter that calls itself deterministic has answered the same commands in another way. */
+export class Divergence extends Error {}
 
 /** The answer to one command. */
 export interface Observation {
+  readonly order: Order;
+  readonly line: string;
   /** The ID of the step that gave the command. */
   readonly step: number;
   readonly member: number;
@@ -67,6 +80,12 @@ export interface RecoveryRecord {
   /** What the return of a follower that was cut off has caused. */
   incident?: RecoveryCost & { readonly hasDeposed: boolean };
 }
+
+type Outgoing =
+  | readonly (Pick<Message, "to" | "type" | "body"> & {
+      readonly note?: string | null | undefined;
+    })[]
+  | null;
 
 const answerFields = new Set(Object.keys(answerSchema.properties));
 const noClientEvents: ClientEvents = {};
@@ -98,6 +117,8 @@ export class Run {
   violation: Violation | undefined;
   /** The highest number of a write or a read so far. */
   #lastRequest = 0;
+  /** The latest observation of each member, by its ID. */
+  readonly #latest: (Observation | undefined)[] = [];
 
   constructor(
     private readonly lane: Lane,
@@ -143,11 +164,13 @@ export class Run {
   /**
    * Starts the members, and lets `drive` take steps. A violation ends that, and is then in `violation`.
    *
-   * @throws LimitReachedError, or UsageError if an answer is wrong.
+   * @param opening - The first observations of an earlier run with this setup, whose commands then come first.
+   * @throws LimitReachedError, Divergence, or UsageError if an answer is wrong.
    */
-  async execute(drive: () => Promise<void>): Promise<void> {
+  async execute(drive: () => Promise<void>, opening?: readonly Observation[]): Promise<void> {
     try {
-      await this.#startMembers();
+      await this.#reset();
+      await this.#give(opening?.map(({ order }) => order) ?? this.#orderStarts(), opening);
       await drive();
     } catch (error) {
       if (error instanceof Violation) this.violation = error;
@@ -158,35 +181,57 @@ export class Run {
 
   /** Takes a step of a schedule, unless it is impossible now. */
   async take(step: Step, matching: Matching = "exact"): Promise<void> {
-    const { op, member, seed, arg } = step;
-    if (op === "deliver") {
-      const message = this.network.find(member, step.message!, matching);
-      if (message) await this.deliver(message, seed, step.id);
-      return;
-    }
-    if (op === "sync" && !this.stalled.has(member)) return;
-
-    this.#begin(step);
-    if (op === "tick") await this.#tick(member, seed, arg);
-    else if (op === "timeout") await this.#timeOut(member, seed);
-    else if (op === "disconnect") await this.#disconnect(member, arg, seed);
-    else if (op === "restart") await this.#restart(member, seed);
-    else await this.#send({ op, member, seed, arg, message: undefined });
+    const { op, member, seed, id } = step;
+    if (op !== "deliver") return this.#takeAction(step);
+    const message = this.network.find(member, step.message!, matching);
+    if (message) await this.deliver(message, seed, id);
   }
 
   /** Takes a new step that is no delivery. */
   act(op: StepOp, member: number, seed: number, arg = 0): Promise<void> {
-    return this.take({ id: this.nextStepId, op, member, seed, arg, message: undefined });
+    return this.#takeAction({ id: this.nextStepId, op, member, seed, arg, message: undefined });
   }
 
   deliver(message: Message, seed: number, id = this.nextStepId): Promise<void> {
-    const { to: member, from, type, cause, nth } = message;
-    this.#begin({ id, op: "deliver", member, seed, arg: 0, message: { from, type, cause, nth } });
-    this.network.markDelivered(message);
-    return this.#send({ op: "deliver", member, seed, arg: 0, message }, message);
+    return this.#give([orderDelivery(message, seed, id)]);
   }
 
-  #begin(step: Step): void {
+  /** Takes a step for each of these messages. */
+  deliverEach(messages: readonly Message[], drawSeed: () => number): Promise<void> {
+    const id = this.nextStepId;
+    return this.#give(messages.map((message, i) => orderDelivery(message, drawSeed(), id + i)));
+  }
+
+  /** Takes a step of one tick at each of these members. */
+  tickEach(members: readonly number[], drawSeed: () => number): Promise<void> {
+    const id = this.nextStepId;
+    const steps = members.map((member, i): Step => {
+      return { id: id + i, op: "tick", member, seed: drawSeed(), arg: 1, message: undefined };
+    });
+    return this.#give(steps.map((step) => createOrder(step, "tick", step.member)));
+  }
+
+  #takeAction(step: Step): Promise<void> {
+    const { op, member, arg } = step;
+    switch (op) {
+      case "timeout":
+        return this.#timeOut(step);
+      case "tick":
+        return this.#give(Array<Order>(arg).fill(createOrder(step, op, member)));
+      case "disconnect":
+        return this.#disconnect(step);
+      case "restart":
+        return this.#restart(step);
+      case "sync":
+        return this.#give(this.stalled.has(member) ? [createOrder(step, op, member)] : []);
+      default:
+        return this.#give([createOrder(step, op, member, arg)]);
+    }
+  }
+
+  /** Notes a step, unless an earlier command of it has. */
+  #begin(step: Step | undefined): void {
+    if (step === undefined || step === this.steps.at(-1)) return;
     const { op, member, arg } = step;
     this.steps.push(step);
     if (op === "propose" || op === "read") this.#lastRequest = Math.max(this.#lastRequest, arg);
@@ -194,102 +239,162 @@ export class Run {
     if (op === "remove") this.removed.add(arg);
     if (op === "stall") this.stalled.add(member);
     if (op === "sync" || op === "restart") this.stalled.delete(member);
+    if (op === "disconnect") this.network.breakLink(member, arg);
+    // A member's connections end with its process.
+    if (op === "restart" && this.network.kind === "stream")
+      for (const peer of this.#listPeers(member)) this.network.breakLink(member, peer);
   }
 
-  async #startMembers(): Promise<void> {
+  async #reset(): Promise<void> {
     const { members, voters, seed } = this.setup;
-    const reset = { op: "reset", member: members, seed, arg: voters, message: undefined } as const;
-    const { note, panic } = (await this.#ask(reset)) as ResetAnswer;
+    const reset = createOrder(undefined, "reset", members, voters, seed);
+    const [line] = await this.#ask([reset]);
+    if (line === undefined) throw this.lane.process!.end!;
+    const { note, panic } = parseAnswer(line, reset) as ResetAnswer;
     if (panic) throw describePanic("the adapter", panic);
     this.optionsNote = note ? toPlainLine(note) : undefined;
+  }
 
-    for (const member of this.members) {
+  #orderStarts(): Order[] {
+    return this.members.map((member) => {
       // Members with equal seeds would draw equal timeouts.
-      const ownSeed = (seed + member * 7919) % 2 ** 31;
-      await this.#send({ op: "restart", member, seed: ownSeed, arg: 0, message: undefined });
-    }
+      const seed = (this.setup.seed + member * 7919) % 2 ** 31;
+      return createOrder(undefined, "restart", member, 0, seed);
+    });
   }
 
-  async #tick(member: number, seed: number, count: number): Promise<void> {
-    for (let i = 0; i < count; i += 1)
-      await this.#send({ op: "tick", member, seed, arg: 0, message: undefined });
-  }
-
-  async #timeOut(member: number, seed: number): Promise<void> {
+  async #timeOut(step: Step): Promise<void> {
+    const { member } = step;
     const { isLeader } = this.states[member]!;
     const sentBefore = this.network.sent.length;
+    const tick = [createOrder(step, "tick", member)];
     for (let i = 0; i <= this.options.hello.electionTicks; i += 1) {
-      await this.#send({ op: "tick", member, seed, arg: 0, message: undefined });
+      await this.#give(tick);
       if (this.network.sent.length > sentBefore) return;
       if (this.states[member]!.isLeader !== isLeader) return;
     }
   }
 
-  /** A member's connections end with its process. */
-  async #restart(member: number, seed: number): Promise<void> {
-    if (this.network.kind === "stream") {
-      for (const peer of this.members.filter((id) => id !== member)) {
-        this.network.breakLink(member, peer);
-        await this.#reportDisconnect(peer, member, seed);
+  #restart(step: Step): Promise<void> {
+    const { member } = step;
+    const peers =
+      this.network.kind === "stream" && this.#reportsDisconnects ? this.#listPeers(member) : [];
+    const reports = peers.map((peer) => createOrder(step, "disconnect", peer, member));
+    return this.#give([...reports, createOrder(step, "restart", member)]);
+  }
+
+  async #disconnect(step: Step): Promise<void> {
+    const { member, arg: peer } = step;
+    if (!this.#reportsDisconnects) return this.#begin(step);
+    await this.#give([
+      createOrder(step, "disconnect", member, peer),
+      createOrder(step, "disconnect", peer, member),
+    ]);
+  }
+
+  get #reportsDisconnects(): boolean {
+    return this.options.hello.ops?.includes("disconnect") ?? false;
+  }
+
+  #listPeers(member: number): number[] {
+    return this.members.filter((id) => id !== member);
+  }
+
+  /**
+   * Gives commands, and checks their answers one by one.
+   *
+   * @param expected - What an earlier run has observed for each of them.
+   */
+  async #give(orders: readonly Order[], expected?: readonly Observation[]): Promise<void> {
+    const { sendsAhead, budget } = this.options;
+    for (let done = 0; done < orders.length;) {
+      const size = sendsAhead ? Math.max(1, budget.left) : 1;
+      const batch = orders.length === 1 ? orders : orders.slice(done, done + size);
+      const lines = await this.#ask(batch);
+
+      if (lines.length < batch.length) {
+        // An adapter that dies may lose the answers to earlier commands, so any of these can be the cause.
+        for (const { step } of batch) this.#begin(step);
+        throw this.lane.process!.end!;
+      }
+      for (const line of lines) {
+        if (expected === undefined) this.#observe(orders[done]!, line);
+        else this.#observeAgain(expected[done]!, line);
+        done += 1;
       }
     }
-    await this.#send({ op: "restart", member, seed, arg: 0, message: undefined });
   }
 
-  async #disconnect(member: number, peer: number, seed: number): Promise<void> {
-    this.network.breakLink(member, peer);
-    await this.#reportDisconnect(member, peer, seed);
-    await this.#reportDisconnect(peer, member, seed);
-  }
-
-  async #reportDisconnect(member: number, peer: number, seed: number): Promise<void> {
-    if (this.options.hello.ops?.includes("disconnect"))
-      await this.#send({ op: "disconnect", member, seed, arg: peer, message: undefined });
-  }
-
-  #ask(command: Command): Promise<object> {
+  #ask(commands: readonly Command[]): Promise<readonly string[]> {
     const { budget } = this.options;
     if (budget.left <= 0) throw new LimitReachedError("states");
-    budget.left -= 1;
-    return this.lane.ask(command);
+    budget.left -= commands.length;
+    return this.lane.ask(commands);
   }
 
-  async #send(command: Command, delivered?: Message): Promise<void> {
-    const answer = (await this.#ask(command)) as Answer;
-    const { member } = command;
-    if (answer.panic) throw describePanic(`member ${member}`, answer.panic);
+  #observe(order: Order, line: string): void {
+    const { member } = order;
+    this.#begin(order.step);
+    // A member that has nothing to do repeats its last answer.
+    const latest = this.#latest[member];
+    if (line === latest?.line)
+      return this.#record(order, line, latest.after, latest.sent, latest.clientEvents);
 
-    const step = this.steps.at(-1)?.id ?? 0;
-    const before = this.states[member]!;
-    const after = readMemberState(answer, before);
-    this.states[member] = after;
-    const sent = this.#collectMessages(command, answer, delivered, before);
-    // Keeping every answer would cost the garbage collector more than all else in a run.
-    const hasEvents = answer.acked?.length || answer.refused?.length || answer.reads?.length;
-    const clientEvents = hasEvents ? answer : noClientEvents;
+    const answer = parseAnswer(line, order) as Answer;
+    if (answer.panic) throw describePanic(`member ${member}`, answer.panic);
     for (const name in answer) if (!answerFields.has(name)) this.unknownFields.add(name);
 
-    const observation = { step, member, before, after, delivered, sent, clientEvents };
-    this.observations.push(observation);
-    if (startsCampaign(command, observation)) this.campaigns += 1;
+    const after = readMemberState(answer, this.states[member]!);
+    // Keeping every answer would cost the garbage collector more than all else in a run.
+    const hasEvents = answer.acked?.length || answer.refused?.length || answer.reads?.length;
+    this.#record(order, line, after, answer.sent, hasEvents ? answer : noClientEvents);
+  }
 
-    this.#check(command, observation);
+  /** An answer that an earlier run has got need not be parsed again. */
+  #observeAgain(earlier: Observation, line: string): void {
+    if (line !== earlier.line) throw new Divergence();
+    let { order } = earlier;
+    if (order.message !== undefined)
+      order = { ...order, message: this.network.find(order.member, order.message, "exact")! };
+    this.#begin(order.step);
+    this.#record(order, earlier.line, earlier.after, earlier.sent, earlier.clientEvents);
+  }
+
+  #record(
+    order: Order,
+    line: string,
+    after: MemberState,
+    outgoing: Outgoing,
+    clientEvents: ClientEvents,
+  ): void {
+    const { member, message: delivered } = order;
+    const step = order.step?.id ?? 0;
+    const before = this.states[member]!;
+    if (delivered !== undefined) this.network.markDelivered(delivered);
+    const sent = this.#collectMessages(order, outgoing, before, after);
+
+    const observation = { order, line, step, member, before, after, delivered, sent, clientEvents };
+    this.states[member] = after;
+    this.#latest[member] = observation;
+    this.observations.push(observation);
+    if (startsCampaign(order, observation)) this.campaigns += 1;
+
+    this.#check(order, observation);
   }
 
   #collectMessages(
-    command: Command,
-    answer: Answer,
-    answers: Message | undefined,
+    command: Order,
+    outgoing: Outgoing,
     before: MemberState,
+    { term = 0 }: MemberState,
   ): readonly Message[] {
-    if (!answer.sent?.length) return noMessages;
-    const from = command.member;
-    const cause = this.steps.at(-1)?.id ?? 0;
-    const term = answer.term ?? 0;
+    if (!outgoing?.length) return noMessages;
+    const { member: from, message: answers } = command;
+    const cause = command.step?.id ?? 0;
     const answersStale = answers !== undefined && answers.term < (before.term ?? 0);
 
     // A library's threads may send to the members in any order, which must not change the run.
-    const sent = answer.sent.length > 1 ? answer.sent.toSorted((a, b) => a.to - b.to) : answer.sent;
+    const sent = isSortedByReceiver(outgoing) ? outgoing : outgoing.toSorted((a, b) => a.to - b.to);
     return sent.map(({ to, type, body, note }) => {
       if (to > this.setup.members)
         throw createAnswerError(
@@ -332,6 +437,32 @@ export class Run {
     return !this.hasMembershipChanges && !this.options.hello.limits?.includes("own-quorums");
   }
 }
+
+function createOrder(
+  step: Step | undefined,
+  op: Command["op"],
+  member: number,
+  arg = 0,
+  seed = step!.seed,
+): Order {
+  return { op, member, seed, arg, message: undefined, step };
+}
+
+function orderDelivery(message: Message, seed: number, id: number): Order {
+  const { to: member, from, type, cause, nth } = message;
+  const step: Step = {
+    id,
+    op: "deliver",
+    member,
+    seed,
+    arg: 0,
+    message: { from, type, cause, nth },
+  };
+  return { op: "deliver", member, seed, arg: 0, message, step };
+}
+
+const isSortedByReceiver = (messages: NonNullable<Outgoing>): boolean =>
+  messages.every(({ to }, i) => i === 0 || messages[i - 1]!.to <= to);
 
 /** A member that adopts another's term stays at or below the term of that sender. */
 function startsCampaign({ op }: Command, { before, after, delivered }: Observation): boolean {

@@ -24,6 +24,8 @@ export interface Prefix {
   readonly setup: Setup;
   readonly steps: readonly Step[];
   readonly length: number;
+  /** Those steps have caused the first `commands` of these. */
+  readonly observations: readonly Observation[];
   readonly commands: number;
 }
 
@@ -124,8 +126,8 @@ export class Guide {
     if (commands > maxPrefixCommands) return null;
     if (prefix && (commands > prefix.commands + prefixSlack || !random.happens(replacedPercent)))
       return null;
-    const { setup, steps } = run;
-    return { situation, prefix: { setup, steps, length: steps.length, commands } };
+    const { setup, steps, observations } = run;
+    return { situation, prefix: { setup, steps, length: steps.length, observations, commands } };
   }
 
   /** Saves the situations of a run that has found nothing. Resuming a failed one would find its cause again. */

@@ -62,10 +62,10 @@ export async function takeMoves(nemesis: Nemesis, prefix: Prefix | null): Promis
   if (random.happens(recoveredPercent)) await recoverWithTasks(nemesis);
 }
 
-/** Repeats a prefix, and follows up its last step, which is the unusual one. */
+/** Repeats a prefix unless the run has opened with it, and follows up its last step, which is the unusual one. */
 async function resume(nemesis: Nemesis, { steps, length }: Prefix): Promise<void> {
   const { run, random } = nemesis;
-  for (let i = 0; i < length; i += 1) await run.take(steps[i]!, "similar");
+  for (let i = run.steps.length; i < length; i += 1) await run.take(steps[i]!, "similar");
   nemesis.moveStart = run.nextStepId - random.pick([1, 1, 10]);
 
   if (nemesis.may("rare") && random.happens(rarely)) return deliverRareMessages(nemesis);

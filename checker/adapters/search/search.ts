@@ -19,7 +19,7 @@ import {
 import { maxMembers, optionalOps, type Hello } from "#checker/adapters/protocol/schema.ts";
 import type { PropertyName } from "#checker/adapters/run/properties.ts";
 import { replaySchedule } from "#checker/adapters/run/replay.ts";
-import { Run, type RunOptions } from "#checker/adapters/run/run.ts";
+import { Divergence, Run, type RunOptions } from "#checker/adapters/run/run.ts";
 import { LimitReachedError, type StopReason } from "#checker/core/explore/limits.ts";
 import { Random } from "#checker/methods/random.ts";
 import { formatWithThousandsSeparators } from "#traces/util/format.ts";
@@ -64,7 +64,7 @@ const resumedPercent = 60;
  * The more runs are under way, the later each one ends. So a search adds lanes slowly, to report an easy bug
  * early, and gives them up toward its end, so that its limit cuts few runs short.
  */
-const stepsPerLane = { taken: 1500, left: 500 };
+const stepsPerLane = { taken: 500, left: 400 };
 /** Shrinking tries this many candidates at a time. More would mostly be tried in vain. */
 const shrinkingLanes = 4;
 /** A recovery with an election shows best whether timers repeat. The first such runs are repeated, and few others. */
@@ -101,6 +101,7 @@ class Search {
   readonly #failures: FailureList;
   #stopReason: StopReason | null = null;
   #startedRuns = 0;
+  #isDeterministic: boolean;
 
   constructor(
     private readonly pool: AdapterPool,
@@ -109,6 +110,7 @@ class Search {
   ) {
     const { skip, without, maxRounds, steps, jobs } = options;
     this.#seeds = new Random(options.seed);
+    this.#isDeterministic = hello.deterministic === true;
     this.#may = createPermission(hello, without);
     const ops = hello.ops?.filter((op) => !without.some((name) => name === op)) ?? [];
     const common = { hello: { ...hello, ops }, skip, maxRounds };
@@ -170,10 +172,16 @@ class Search {
     const random = new Random(this.#seeds.drawInteger(2 ** 32));
     const resumes = this.#may("resume") && random.happens(resumedPercent);
     const prefix = resumes ? this.#guide.pickPrefix(random) : null;
-    const run = new Run(lane, prefix?.setup ?? this.#drawSetup(random), this.#runOptions);
+    const options = { ...this.#runOptions, sendsAhead: isShared && this.#isDeterministic };
+    const run = new Run(lane, prefix?.setup ?? this.#drawSetup(random), options);
     const nemesis = new Nemesis(run, random, this.#guide, this.#may);
 
-    const isComplete = await this.#keepLimits(run.execute(() => takeMoves(nemesis, prefix)));
+    // A stream's connection can break without any command.
+    const isKnown = options.sendsAhead && !nemesis.isStream;
+    const opening = isKnown ? prefix?.observations.slice(0, prefix.commands) : undefined;
+    const isComplete = await this.#keepLimits(
+      run.execute(() => takeMoves(nemesis, prefix), opening),
+    );
     this.#statistics.addRun(run);
     this.#rejectUncountableRounds(run);
     this.#showProgress();
@@ -199,14 +207,15 @@ class Search {
     return drawSetup(random, members ?? this.hello.sizes ?? undefined, hasSpares);
   }
 
-  /** Returns false if a limit has ended the work. */
+  /** Returns false if a limit or a divergence has ended the work. */
   async #keepLimits(work: Promise<void>): Promise<boolean> {
     try {
       await work;
       return true;
     } catch (error) {
-      if (!(error instanceof LimitReachedError)) throw error;
-      if (error.stopReason !== "states") this.#stopReason = error.stopReason;
+      if (error instanceof Divergence) this.#isDeterministic = false;
+      else if (!(error instanceof LimitReachedError)) throw error;
+      else if (error.stopReason !== "states") this.#stopReason = error.stopReason;
       return false;
     }
   }

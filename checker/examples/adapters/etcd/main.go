@@ -2,48 +2,17 @@
 //
 //	go build -o adapter . && npx quorate test -- ./adapter
 //
-// This file speaks the protocol, and suits any library in Go. member.go drives this one.
+// This file and lines.go speak the protocol, and suit any library in Go. member.go drives this one.
 package main
 
 import (
 	"bufio"
-	"encoding/json"
 	"flag"
 	"fmt"
 	"os"
 	"runtime"
 	"runtime/debug"
 )
-
-type command struct {
-	Op      string `json:"op"`
-	Cluster int    `json:"cluster"`
-	Member  int    `json:"member"`
-	Seed    int    `json:"seed"`
-	Arg     uint64 `json:"arg"`
-	Body    int    `json:"body"`
-}
-
-type sent struct {
-	To   uint64 `json:"to"`
-	Type string `json:"type"`
-	Body int    `json:"body"`
-	Note string `json:"note"`
-}
-
-type answer struct {
-	Sent    []sent   `json:"sent"`
-	Applied []uint64 `json:"applied"`
-	Leader  bool     `json:"leader"`
-
-	Term   uint64   `json:"term"`
-	Acked  []uint64 `json:"acked,omitempty"`
-	Reads  [][2]int `json:"reads,omitempty"`
-	Voters []uint64 `json:"voters"`
-	First  uint64   `json:"first,omitempty"`
-	Log    []uint64 `json:"log,omitempty"`
-	Commit uint64   `json:"commit,omitempty"`
-}
 
 func main() {
 	flag.Parse()
@@ -53,15 +22,14 @@ func main() {
 
 	clusters := map[int]*cluster{}
 	in, out := bufio.NewReaderSize(os.Stdin, 1<<16), bufio.NewWriterSize(os.Stdout, 1<<16)
-	encoder := json.NewEncoder(out)
 	for {
 		line, err := in.ReadSlice('\n')
 		if err != nil {
 			return
 		}
-		var c command
-		must(json.Unmarshal(line, &c))
-		must(encoder.Encode(respond(clusters, c)))
+		response := appendResponse(out.AvailableBuffer(), clusters, parseCommand(line))
+		_, err = out.Write(append(response, '\n'))
+		must(err)
 		// Commands arrive in batches, and one write for all of their answers is faster.
 		if in.Buffered() == 0 {
 			must(out.Flush())
@@ -69,22 +37,22 @@ func main() {
 	}
 }
 
-func respond(clusters map[int]*cluster, c command) (response any) {
+func appendResponse(line []byte, clusters map[int]*cluster, c command) (response []byte) {
 	defer func() {
 		if cause := recover(); cause != nil {
-			response = map[string]string{"panic": fmt.Sprint(cause)}
+			response = toJSON(map[string]string{"panic": fmt.Sprint(cause)})
 		}
 	}()
 
-	seedTimeouts(c.Seed)
-	switch c.Op {
+	seedTimeouts(c.seed)
+	switch c.op {
 	case "hello":
-		return hello
+		return toJSON(hello)
 	case "reset":
-		clusters[c.Cluster] = newCluster(c.Member, int(c.Arg), c.Seed)
-		return map[string]string{"note": clusters[c.Cluster].note}
+		clusters[c.cluster] = newCluster(c.member, int(c.arg), c.seed)
+		return toJSON(map[string]string{"note": clusters[c.cluster].note})
 	default:
-		return clusters[c.Cluster].members[c.Member-1].respond(c)
+		return appendAnswer(line, clusters[c.cluster].members[c.member-1].respond(c))
 	}
 }
 

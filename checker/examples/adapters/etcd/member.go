@@ -20,6 +20,7 @@ var hello = map[string]any{
 	"version":       1,
 	"electionTicks": 2 * electionTick,
 	"clusters":      true,
+	"deterministic": true,
 	// The library advises against reusing the ID of a removed member, but survives it if that has kept its log.
 	"ops": []string{"read", "compact", "transfer", "add", "remove", "rejoin", "stall"},
 	// Its README says that removing one of two voters can leave the other stuck.
@@ -54,7 +55,8 @@ func seedTimeouts(seed int) { timeouts.seed = seed }
 // silentLogger prints nothing, and does not even format the most frequent lines.
 type silentLogger struct{ raft.Logger }
 
-func (silentLogger) Infof(string, ...any) {}
+func (silentLogger) Debugf(string, ...any) {}
+func (silentLogger) Infof(string, ...any)  {}
 
 var logger = silentLogger{&raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}}
 
@@ -63,6 +65,7 @@ type cluster struct {
 	// The body of a message is its position in this list.
 	messages []*pb.Message
 	note     string
+	answer   answer
 }
 
 func newCluster(size, voters, seed int) *cluster {
@@ -113,6 +116,9 @@ type member struct {
 	*raft.MemoryStorage
 	synced    *pb.HardState
 	isStalled bool
+	// The terms of the log, from the last entry of the snapshot on.
+	first uint64
+	terms []uint64
 
 	// The state machine.
 	values       []uint64
@@ -127,13 +133,15 @@ type member struct {
 
 func (m *member) respond(c command) *answer {
 	m.perform(c)
-	a := &answer{}
+	// Reusing one answer spares the garbage collector.
+	a := &m.cluster.answer
+	*a = answer{sent: a.sent[:0]}
 	for !m.isStalled && m.node.HasReady() {
 		m.handleReady(a)
 	}
 	for ; len(m.reads) > 0 && m.reads[0].Index <= m.appliedIndex; m.reads = m.reads[1:] {
-		id, _ := strconv.Atoi(string(m.reads[0].RequestCtx))
-		a.Reads = append(a.Reads, [2]int{id, len(m.values)})
+		id, _ := strconv.ParseUint(string(m.reads[0].RequestCtx), 10, 64)
+		a.reads = append(a.reads, []uint64{id, uint64(len(m.values))})
 	}
 	m.describe(a)
 	return a
@@ -141,34 +149,39 @@ func (m *member) respond(c command) *answer {
 
 // perform ignores the errors with which the library refuses a request or a message.
 func (m *member) perform(c command) {
-	switch c.Op {
+	switch c.op {
 	case "restart":
 		m.restart()
 	case "tick":
 		m.node.Tick()
 	case "deliver":
-		// The library may change a message, and this one may be delivered again.
-		_ = m.node.Step(proto.CloneOf(m.cluster.messages[c.Body]))
+		message := m.cluster.messages[c.body]
+		if message.GetTerm() == 0 || message.GetType() == pb.MsgTransferLeader {
+			// The library changes the requests that it forwards, and this one may be delivered again.
+			message = proto.CloneOf(message)
+		}
+		_ = m.node.Step(message)
 	case "propose":
-		m.waiting[c.Arg] = m.node.Propose(strconv.AppendUint(nil, c.Arg, 10)) == nil
+		m.waiting[c.arg] = m.node.Propose(strconv.AppendUint(nil, c.arg, 10)) == nil
 	case "read":
-		m.node.ReadIndex(strconv.AppendUint(nil, c.Arg, 10))
+		m.node.ReadIndex(strconv.AppendUint(nil, c.arg, 10))
 	case "transfer":
-		m.node.TransferLeader(c.Arg)
+		m.node.TransferLeader(c.arg)
 	case "add":
-		_ = m.node.ProposeConfChange(&pb.ConfChange{Type: pb.ConfChangeAddNode.Enum(), NodeId: new(c.Arg)})
+		_ = m.node.ProposeConfChange(&pb.ConfChange{Type: pb.ConfChangeAddNode.Enum(), NodeId: new(c.arg)})
 	case "remove":
-		_ = m.node.ProposeConfChange(&pb.ConfChange{Type: pb.ConfChangeRemoveNode.Enum(), NodeId: new(c.Arg)})
+		_ = m.node.ProposeConfChange(&pb.ConfChange{Type: pb.ConfChangeRemoveNode.Enum(), NodeId: new(c.arg)})
 	case "compact":
 		m.compact()
 	case "stall", "sync":
-		m.isStalled = c.Op == "stall"
+		m.isStalled = c.op == "stall"
 	}
 }
 
 func (m *member) restart() {
 	m.loadSnapshot()
 	must(m.SetHardState(m.synced))
+	m.readTerms()
 	m.waiting, m.reads, m.isStalled = map[uint64]bool{}, nil, false
 	node, err := raft.NewRawNode(&m.config)
 	must(err)
@@ -190,6 +203,9 @@ func (m *member) handleReady(a *answer) {
 	if ready.MustSync || hasSnapshot {
 		m.sync()
 	}
+	if len(ready.Entries) > 0 || hasSnapshot {
+		m.readTerms()
+	}
 
 	for _, entry := range ready.CommittedEntries {
 		m.apply(entry, a)
@@ -200,7 +216,7 @@ func (m *member) handleReady(a *answer) {
 	for _, message := range ready.Messages {
 		body := len(m.cluster.messages)
 		m.cluster.messages = append(m.cluster.messages, message)
-		a.Sent = append(a.Sent, sent{message.GetTo(), pb.MessageType_name[int32(message.GetType())], body, summarize(message)})
+		a.sent = append(a.sent, sent{message.GetTo(), pb.MessageType_name[int32(message.GetType())], summarize(message), body})
 		if message.GetType() == pb.MsgSnap {
 			m.node.ReportSnapshot(message.GetTo(), raft.SnapshotFinish)
 		}
@@ -218,13 +234,23 @@ func (m *member) apply(entry *pb.Entry, a *answer) {
 		must(err)
 		m.values = append(m.values, value)
 		if m.waiting[value] {
-			a.Acked = append(a.Acked, value)
+			a.acked = append(a.acked, value)
 		}
 	}
 }
 
 func (m *member) sync() {
 	m.synced, _, _ = m.InitialState()
+}
+
+func (m *member) readTerms() {
+	next, _ := m.FirstIndex()
+	last, _ := m.LastIndex()
+	m.first, m.terms = next-1, m.terms[:0]
+	for index := m.first; index <= last; index++ {
+		term, _ := m.Term(index)
+		m.terms = append(m.terms, term)
+	}
 }
 
 // Snapshot gives the library the current state, because the stored snapshot may not know a new member.
@@ -241,6 +267,7 @@ func (m *member) compact() {
 		must(err)
 		must(m.Compact(m.appliedIndex))
 		m.sync()
+		m.readTerms()
 	}
 }
 
@@ -254,21 +281,14 @@ func (m *member) loadSnapshot() {
 
 func (m *member) describe(a *answer) {
 	status := m.node.BasicStatus()
-	a.Applied, a.Voters = m.values, m.voters.GetVoters()
-	a.Leader, a.Term = status.RaftState == raft.StateLeader, status.GetTerm()
+	a.applied, a.voters = m.values, m.voters.GetVoters()
+	a.isLeader, a.term = status.RaftState == raft.StateLeader, status.GetTerm()
 	if m.isStalled {
 		// The storage lags behind the member, whose own log the API hides.
 		return
 	}
 
-	// The log begins with the last entry of the snapshot, whose term is still known.
-	first, _ := m.FirstIndex()
-	last, _ := m.LastIndex()
-	a.First, a.Commit = first-1, status.GetCommit()
-	a.Log = make([]uint64, last+1-a.First)
-	for i := range a.Log {
-		a.Log[i], _ = m.Term(a.First + uint64(i))
-	}
+	a.first, a.log, a.commit = m.first, m.terms, status.GetCommit()
 }
 
 // summarize writes the note that a failure's table shows beside a message.
