@@ -34,11 +34,11 @@ function recordStep(step: Step, observations: readonly Observation[], run: Run):
   const outcomes = listOutcomes(observations);
   if (name === undefined) return { id, op, member, seed, arg, outcomes };
 
-  // A delivery that ends in a panic has no observation.
+  // A delivery that ends in a panic has no observation. If the adapter has died, its cause may have none either.
   const delivered =
     observations[0]?.delivered ??
-    run.network.sent.find((each) => each.to === member && isEqual(nameOf(each), name))!;
-  const message = dropAbsent({ ...name, note: noteOf(delivered) });
+    run.network.sent.find((each) => each.to === member && isEqual(nameOf(each), name));
+  const message = dropAbsent({ ...name, note: delivered && noteOf(delivered) });
   return { id, op, member, seed, arg, message, outcomes };
 }
 

@@ -1,7 +1,7 @@
 /** Holds the messages of one run. It never looks into their bodies. */
 
 import type { NetworkKind } from "#checker/adapters/protocol/schema.ts";
-import type { MessageName } from "./schedule.ts";
+import type { MessageName, StepOp } from "./schedule.ts";
 
 export interface Message extends MessageName {
   readonly to: number;
@@ -12,8 +12,10 @@ export interface Message extends MessageName {
   /** The message on whose arrival it was sent, and whether that came from an earlier term. */
   readonly answers: Message | undefined;
   readonly answersStale: boolean;
+  /** The step with which its chain of answers has begun, such as a read. */
+  readonly origin: StepOp;
   deliveries: number;
-  /** The search's number for all messages of this type that answer the same type, or -1 until it needs one. */
+  /** The search's number for all messages of this type and origin that answer the same type, or -1 until it needs one. */
   label: number;
 }
 

@@ -9,6 +9,7 @@
 import { Random, sometimes } from "#checker/methods/random.ts";
 import { formatCountWithNoun, formatList } from "#traces/util/format.ts";
 import { CalmCluster, drawSeed } from "./calm-cluster.ts";
+import { termAt } from "./member-state.ts";
 import type { RecoveryCost, RecoveryRecord, Run } from "./run.ts";
 import type { RecoveryPlan, StepOp, TaskName } from "./schedule.ts";
 
@@ -84,9 +85,31 @@ class Recovery {
     const cluster = this.#cluster;
     const [start, campaigns] = [cluster.now, this.run.campaigns];
     await cluster.tick();
-    if (!(await this.#write())) return null;
+    if (!(await this.#catchUpWithoutWrite()) || !(await this.#write())) return null;
     const ticks = Math.max(0, cluster.leaderSince - start);
     return { elections: this.run.campaigns - campaigns, ticks };
+  }
+
+  /** A new write would hide that a follower gets what it has missed only together with that. */
+  async #catchUpWithoutWrite(): Promise<boolean> {
+    const { run } = this;
+    const cluster = this.#cluster;
+    const listLaggards = (): number[] => {
+      const { log, commit = 0, term } = run.states[cluster.leader]!;
+      // A leader need not know where its followers stand until it has committed in its own term.
+      if (log === undefined || termAt(log, commit) !== term) return [];
+      return cluster.running.filter(
+        (id) => id <= run.setup.voters && run.states[id]!.commit! < commit,
+      );
+    };
+    if (!run.needsOnlyMajority || listLaggards().length === 0) return true;
+
+    return this.#achieve({
+      name: "catch up",
+      isReached: () => listLaggards().length === 0,
+      describeLack: () =>
+        `what the leader has committed does not reach ${nameMembers(listLaggards())}`,
+    });
   }
 
   #limitRounds({ elections }: RecoveryCost, when: string): void {

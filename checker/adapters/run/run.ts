@@ -4,7 +4,7 @@
  * a schedule that is being repeated.
  */
 
-import { range } from "es-toolkit";
+import { isEqual, range } from "es-toolkit";
 
 import { createAnswerError, parseAnswer } from "#checker/adapters/protocol/lines.ts";
 import type { Lane } from "#checker/adapters/protocol/pool.ts";
@@ -21,6 +21,14 @@ import { toPlainLine } from "#traces/util/escape.ts";
 import { ClientChecks, type ClientEvents } from "./client-checks.ts";
 import { readMemberState, unstartedState, type MemberState } from "./member-state.ts";
 import { Network, type Matching, type Message } from "./network.ts";
+import {
+  createOrder,
+  orderDelivery,
+  orderStart,
+  orderTick,
+  type Order,
+  type SavedOrder,
+} from "./orders.ts";
 import { classifyPanic, Violation, type Fail, type PropertyName } from "./properties.ts";
 import { RaftChecks } from "./raft-checks.ts";
 import type { RecoveryPlan, Schedule, Setup, Step, StepOp } from "./schedule.ts";
@@ -38,19 +46,12 @@ export interface RunOptions {
   readonly sendsAhead?: boolean;
 }
 
-/** A command, and the step that gives it. The first starts of the members belong to none. */
-export interface Order extends Command {
-  readonly step: Step | undefined;
-  readonly message: Message | undefined;
-}
-
-/** An adapter that calls itself deterministic has answered the same commands in another way. */
+/** An adapter that calls itself deterministic has not sent a message again that it was then given. */
 export class Divergence extends Error {}
 
 /** The answer to one command. */
 export interface Observation {
   readonly order: Order;
-  readonly line: string;
   /** The ID of the step that gave the command. */
   readonly step: number;
   readonly member: number;
@@ -81,12 +82,6 @@ export interface RecoveryRecord {
   incident?: RecoveryCost & { readonly hasDeposed: boolean };
 }
 
-type Outgoing =
-  | readonly (Pick<Message, "to" | "type" | "body"> & {
-      readonly note?: string | null | undefined;
-    })[]
-  | null;
-
 const answerFields = new Set(Object.keys(answerSchema.properties));
 const noClientEvents: ClientEvents = {};
 const noMessages: readonly Message[] = [];
@@ -100,7 +95,7 @@ export class Run {
   readonly raft: RaftChecks;
   readonly clients: ClientChecks;
 
-  /** The steps that were taken. If a command has no answer, its step is the last of these. */
+  /** The steps that were taken. Those whose commands have no answer are the last of these. */
   readonly steps: Step[] = [];
   readonly observations: Observation[] = [];
   /** The fields of its answers that the protocol does not have. */
@@ -117,8 +112,9 @@ export class Run {
   violation: Violation | undefined;
   /** The highest number of a write or a read so far. */
   #lastRequest = 0;
-  /** The latest observation of each member, by its ID. */
-  readonly #latest: (Observation | undefined)[] = [];
+  /** The last answer of each member, by its ID. */
+  readonly #lastLines: string[] = [];
+  readonly #lastAnswers: Answer[] = [];
 
   constructor(
     private readonly lane: Lane,
@@ -164,13 +160,14 @@ export class Run {
   /**
    * Starts the members, and lets `drive` take steps. A violation ends that, and is then in `violation`.
    *
-   * @param opening - The first observations of an earlier run with this setup, whose commands then come first.
+   * @param opening - The first orders of an earlier run with this setup, which are then given at once.
    * @throws LimitReachedError, Divergence, or UsageError if an answer is wrong.
    */
-  async execute(drive: () => Promise<void>, opening?: readonly Observation[]): Promise<void> {
+  async execute(drive: () => Promise<void>, opening?: readonly SavedOrder[]): Promise<void> {
     try {
       await this.#reset();
-      await this.#give(opening?.map(({ order }) => order) ?? this.#orderStarts(), opening);
+      const starts = this.members.map((id) => orderStart(this.setup, id));
+      await this.#give(opening ?? starts, opening !== undefined);
       await drive();
     } catch (error) {
       if (error instanceof Violation) this.violation = error;
@@ -205,10 +202,7 @@ export class Run {
   /** Takes a step of one tick at each of these members. */
   tickEach(members: readonly number[], drawSeed: () => number): Promise<void> {
     const id = this.nextStepId;
-    const steps = members.map((member, i): Step => {
-      return { id: id + i, op: "tick", member, seed: drawSeed(), arg: 1, message: undefined };
-    });
-    return this.#give(steps.map((step) => createOrder(step, "tick", step.member)));
+    return this.#give(members.map((member, i) => orderTick(member, drawSeed(), id + i)));
   }
 
   #takeAction(step: Step): Promise<void> {
@@ -247,20 +241,12 @@ export class Run {
 
   async #reset(): Promise<void> {
     const { members, voters, seed } = this.setup;
-    const reset = createOrder(undefined, "reset", members, voters, seed);
+    const reset: Command = { op: "reset", member: members, seed, arg: voters };
     const [line] = await this.#ask([reset]);
     if (line === undefined) throw this.lane.process!.end!;
     const { note, panic } = parseAnswer(line, reset) as ResetAnswer;
     if (panic) throw describePanic("the adapter", panic);
     this.optionsNote = note ? toPlainLine(note) : undefined;
-  }
-
-  #orderStarts(): Order[] {
-    return this.members.map((member) => {
-      // Members with equal seeds would draw equal timeouts.
-      const seed = (this.setup.seed + member * 7919) % 2 ** 31;
-      return createOrder(undefined, "restart", member, 0, seed);
-    });
   }
 
   async #timeOut(step: Step): Promise<void> {
@@ -303,9 +289,9 @@ export class Run {
   /**
    * Gives commands, and checks their answers one by one.
    *
-   * @param expected - What an earlier run has observed for each of them.
+   * @param areSaved - Whether they come from an earlier run.
    */
-  async #give(orders: readonly Order[], expected?: readonly Observation[]): Promise<void> {
+  async #give(orders: readonly SavedOrder[], areSaved = false): Promise<void> {
     const { sendsAhead, budget } = this.options;
     for (let done = 0; done < orders.length;) {
       const size = sendsAhead ? Math.max(1, budget.left) : 1;
@@ -318,8 +304,8 @@ export class Run {
         throw this.lane.process!.end!;
       }
       for (const line of lines) {
-        if (expected === undefined) this.#observe(orders[done]!, line);
-        else this.#observeAgain(expected[done]!, line);
+        const order = areSaved ? this.#adopt(orders[done]!) : (orders[done] as Order);
+        this.#observe(order, line);
         done += 1;
       }
     }
@@ -332,61 +318,53 @@ export class Run {
     return this.lane.ask(commands);
   }
 
+  /** Finds this run's own message for an order of an earlier run. */
+  #adopt(order: SavedOrder): Order {
+    if (order.message === undefined) return order as Order;
+    const message = this.network.find(order.member, order.step!.message!, "exact");
+    if (message === undefined || !isEqual(message.body, order.message.body)) throw new Divergence();
+    return { ...order, message };
+  }
+
   #observe(order: Order, line: string): void {
-    const { member } = order;
-    this.#begin(order.step);
-    // A member that has nothing to do repeats its last answer.
-    const latest = this.#latest[member];
-    if (line === latest?.line)
-      return this.#record(order, line, latest.after, latest.sent, latest.clientEvents);
-
-    const answer = parseAnswer(line, order) as Answer;
-    if (answer.panic) throw describePanic(`member ${member}`, answer.panic);
-    for (const name in answer) if (!answerFields.has(name)) this.unknownFields.add(name);
-
-    const after = readMemberState(answer, this.states[member]!);
-    // Keeping every answer would cost the garbage collector more than all else in a run.
-    const hasEvents = answer.acked?.length || answer.refused?.length || answer.reads?.length;
-    this.#record(order, line, after, answer.sent, hasEvents ? answer : noClientEvents);
-  }
-
-  /** An answer that an earlier run has got need not be parsed again. */
-  #observeAgain(earlier: Observation, line: string): void {
-    if (line !== earlier.line) throw new Divergence();
-    let { order } = earlier;
-    if (order.message !== undefined)
-      order = { ...order, message: this.network.find(order.member, order.message, "exact")! };
-    this.#begin(order.step);
-    this.#record(order, earlier.line, earlier.after, earlier.sent, earlier.clientEvents);
-  }
-
-  #record(
-    order: Order,
-    line: string,
-    after: MemberState,
-    outgoing: Outgoing,
-    clientEvents: ClientEvents,
-  ): void {
     const { member, message: delivered } = order;
+    this.#begin(order.step);
+    if (delivered !== undefined) this.network.markDelivered(delivered);
+
+    const answer = this.#readAnswer(order, line);
     const step = order.step?.id ?? 0;
     const before = this.states[member]!;
-    if (delivered !== undefined) this.network.markDelivered(delivered);
-    const sent = this.#collectMessages(order, outgoing, before, after);
-
-    const observation = { order, line, step, member, before, after, delivered, sent, clientEvents };
+    const after = readMemberState(answer, before);
     this.states[member] = after;
-    this.#latest[member] = observation;
+    const sent = this.#collectMessages(order, answer, before);
+    // Keeping every answer would cost the garbage collector more than all else in a run.
+    const hasEvents = answer.acked?.length || answer.refused?.length || answer.reads?.length;
+    const clientEvents = hasEvents ? answer : noClientEvents;
+
+    const observation = { order, step, member, before, after, delivered, sent, clientEvents };
     this.observations.push(observation);
     if (startsCampaign(order, observation)) this.campaigns += 1;
 
     this.#check(order, observation);
   }
 
+  #readAnswer(order: Order, line: string): Answer {
+    const { member } = order;
+    // A member that has nothing to do repeats its last answer.
+    if (line === this.#lastLines[member]) return this.#lastAnswers[member]!;
+
+    const answer = parseAnswer(line, order) as Answer;
+    if (answer.panic) throw describePanic(`member ${member}`, answer.panic);
+    for (const name in answer) if (!answerFields.has(name)) this.unknownFields.add(name);
+    this.#lastLines[member] = line;
+    this.#lastAnswers[member] = answer;
+    return answer;
+  }
+
   #collectMessages(
     command: Order,
-    outgoing: Outgoing,
+    { sent: outgoing, term }: Answer,
     before: MemberState,
-    { term = 0 }: MemberState,
   ): readonly Message[] {
     if (!outgoing?.length) return noMessages;
     const { member: from, message: answers } = command;
@@ -410,9 +388,10 @@ export class Run {
         nth,
         body,
         note: note ?? undefined,
-        term,
+        term: term ?? 0,
         answers,
         answersStale,
+        origin: answers?.origin ?? (command.op as StepOp),
         deliveries: 0,
         label: -1,
       };
@@ -438,30 +417,7 @@ export class Run {
   }
 }
 
-function createOrder(
-  step: Step | undefined,
-  op: Command["op"],
-  member: number,
-  arg = 0,
-  seed = step!.seed,
-): Order {
-  return { op, member, seed, arg, message: undefined, step };
-}
-
-function orderDelivery(message: Message, seed: number, id: number): Order {
-  const { to: member, from, type, cause, nth } = message;
-  const step: Step = {
-    id,
-    op: "deliver",
-    member,
-    seed,
-    arg: 0,
-    message: { from, type, cause, nth },
-  };
-  return { op: "deliver", member, seed, arg: 0, message, step };
-}
-
-const isSortedByReceiver = (messages: NonNullable<Outgoing>): boolean =>
+const isSortedByReceiver = (messages: readonly { to: number }[]): boolean =>
   messages.every(({ to }, i) => i === 0 || messages[i - 1]!.to <= to);
 
 /** A member that adopts another's term stays at or below the term of that sender. */

@@ -4,7 +4,7 @@
  * It only takes steps, so a state that looked worse than it was costs time, and causes no false alarm.
  */
 
-import { difference } from "es-toolkit";
+import { difference, xor } from "es-toolkit";
 
 import { rarely, sometimes } from "#checker/methods/random.ts";
 import { deliverOldAnswers, flush, spread } from "./deliveries.ts";
@@ -138,7 +138,7 @@ export class Chaser {
       if (nemesis.termOf(leader) < nemesis.highestTerm) continue;
       for (const rival of run.members) {
         const rivalVoters = run.votersOf(rival);
-        if (rival === leader || rivalVoters.length === run.votersOf(leader).length) continue;
+        if (xor(rivalVoters, run.votersOf(leader)).length === 0) continue;
 
         const isNeededByRival = (id: number): boolean =>
           rivalVoters.includes(id) && !nemesis.isAhead(id, rival);

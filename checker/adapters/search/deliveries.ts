@@ -1,6 +1,6 @@
 /** The ways in which the nemesis lets messages arrive: those of the current move, and old ones. */
 
-import { uniq } from "es-toolkit";
+import { uniq, uniqBy } from "es-toolkit";
 
 import type { Message } from "#checker/adapters/run/network.ts";
 import type { Run } from "#checker/adapters/run/run.ts";
@@ -11,6 +11,7 @@ import { request } from "./requests.ts";
 
 const maxDeliveriesPerMove = 60;
 const maxRareCandidates = 40;
+const maxBacklog = 10;
 
 export type MessageFilter = (message: Message) => boolean;
 
@@ -20,7 +21,7 @@ export async function flush(
   group: readonly number[],
   isDone: () => boolean = () => false,
 ): Promise<void> {
-  const passes = selectCurrent(nemesis, group);
+  const passes = selectWithin(group);
   for (let left = maxDeliveriesPerMove; left > 0 && !isDone(); left -= 1) {
     const message = pickNext(nemesis, passes);
     if (message === undefined) return;
@@ -33,24 +34,41 @@ export async function flush(
 export async function spread(nemesis: Nemesis, group: readonly number[]): Promise<void> {
   const { random, profile } = nemesis;
   const { maxDeliveries, isBlocked } = drawObstacle(nemesis, group);
-  const isCurrent = selectCurrent(nemesis, group);
+  const isWithin = selectWithin(group);
   const delayed: Message[] = [];
   const passes: MessageFilter = (message) =>
-    isCurrent(message) && !isBlocked(message) && !delayed.includes(message);
+    isWithin(message) && !isBlocked(message) && !delayed.includes(message);
 
   for (let left = maxDeliveries; left > 0; left -= 1) {
     const message = pickNext(nemesis, passes);
     if (message === undefined) return;
     // Handlers of rare messages are the least tested, above all with one that arrives late.
-    const delay = nemesis.guide.hasRareType(message) ? 2 * profile.delay : profile.delay;
-    if (random.happens(delay)) {
+    const isRare = nemesis.guide.hasRareType(message);
+    if (random.happens(isRare ? 2 * profile.delay : profile.delay)) {
       delayed.push(message);
+      continue;
+    }
+    if (isRare && random.happens(profile.stall)) {
+      await deliverDuringStall(nemesis, message.to);
       continue;
     }
     await nemesis.deliver(message);
     if (await nemesis.chase()) return;
     await disturb(nemesis, message);
   }
+}
+
+/** Lets a member handle the messages that wait for it, and perhaps a timeout, before it can store the effect of the first. */
+export async function deliverDuringStall(nemesis: Nemesis, member: number): Promise<void> {
+  const { run, random } = nemesis;
+  if (!run.stalled.has(member)) await nemesis.act("stall", member);
+  const waiting = run.network.inFlight.filter(({ to }) => to === member);
+  for (const message of nemesis.isStream
+    ? waiting.slice(0, maxBacklog)
+    : waiting.slice(-maxBacklog))
+    await nemesis.deliver(message);
+  if (random.happens(rarely)) await nemesis.act("timeout", member);
+  await nemesis.act("sync", member);
 }
 
 /** Spreads a move, and then gives its member a few heartbeats if it leads. */
@@ -67,15 +85,20 @@ export async function spreadAndPump(
   }
 }
 
-const selectCurrent =
-  (nemesis: Nemesis, group: readonly number[]): MessageFilter =>
-  ({ cause, from, to }) =>
-    (cause >= nemesis.moveStart || nemesis.isStream) && group.includes(from) && group.includes(to);
+const selectWithin =
+  (group: readonly number[]): MessageFilter =>
+  ({ from, to }) =>
+    group.includes(from) && group.includes(to);
 
-function pickNext({ run, random, profile }: Nemesis, passes: MessageFilter): Message | undefined {
+/** Picks the next message of this move that passes. */
+function pickNext(nemesis: Nemesis, passes: MessageFilter): Message | undefined {
+  const { run, random, profile, moveStart, isStream } = nemesis;
   const { inFlight } = run.network;
-  if (!random.happens(profile.reorder)) return inFlight.find(passes);
-  const candidates = inFlight.filter(passes);
+  // Most messages in flight are delayed ones, which all come before those of this move.
+  const start = isStream ? 0 : inFlight.findLastIndex(({ cause }) => cause < moveStart) + 1;
+  const current = inFlight.slice(start);
+  if (!random.happens(profile.reorder)) return current.find(passes);
+  const candidates = current.filter(passes);
   return candidates.length === 0 ? undefined : random.pick(candidates);
 }
 
@@ -149,7 +172,7 @@ export async function deliverOld(
 }
 
 /**
- * Delivers the latest old answers to a member, but none that would tell it of a later term. If it counts one
+ * Delivers the latest old answers of each kind to a member, but none that would tell it of a later term. If it counts one
  * twice, or for a later request than the one that it answers, it believes in a quorum that it does not have.
  */
 export async function deliverOldAnswers(
@@ -165,7 +188,11 @@ export async function deliverOldAnswers(
     .filter((message) => message.to === member && message.answers?.from === member)
     .filter((message) => message.term <= term && senders.includes(message.from));
 
-  for (const message of answers.slice(-12).reverse()) {
+  const latest = uniqBy(
+    answers.reverse(),
+    (each) => `${each.from} ${each.term} ${nemesis.guide.labelOf(each)}`,
+  );
+  for (const message of latest.slice(0, 12)) {
     if (isDone()) return;
     await nemesis.deliver(message);
   }
@@ -183,6 +210,9 @@ async function deliverRare(nemesis: Nemesis): Promise<Message | undefined> {
   // A restart makes a member forget what would have told it that the message is old.
   const mayRestart = !nemesis.isStream && !nemesis.isLeader(message.to);
   if (mayRestart && random.happens(nemesis.profile.crash)) await nemesis.act("restart", message.to);
+  // So does a snapshot, whose entries can no longer be compared.
+  const mayCompact = nemesis.profile.moves.includes("compact") && guide.hasRareType(message);
+  if (mayCompact && random.happens(sometimes)) await nemesis.act("compact", message.to);
   await nemesis.deliver(message);
   return message;
 }

@@ -83,12 +83,25 @@ export async function campaign(
   for (let attempt = 0; attempt < attempts && !hasWon(); attempt += 1) {
     if (attempt === (nemesis.hasSeenLease ? 0 : 1)) await endLeases(nemesis, others);
     await nemesis.beginMove();
-    await nemesis.act("timeout", candidate);
+    await incite(nemesis, candidate);
     const sentBefore = network.sent.length;
     await flush(nemesis, voters, hasWon);
     if (others.length > 0 && network.sent.length === sentBefore) nemesis.hasSeenLease = true;
   }
   return hasWon();
+}
+
+/** Makes a member campaign. Libraries have special rules for one to which a leader hands over. */
+async function incite(nemesis: Nemesis, member: number): Promise<void> {
+  const { run, random, profile } = nemesis;
+  const leader = random.happens(profile.handover) ? nemesis.findNewestLeader() : undefined;
+  if (leader !== undefined && leader !== member) {
+    await nemesis.act("transfer", leader, member);
+    for (const message of run.observations.at(-1)!.sent)
+      if (message.to === member) await nemesis.deliver(message);
+    if (nemesis.termOf(member) > nemesis.termOf(leader)) return;
+  }
+  await nemesis.act("timeout", member);
 }
 
 /** Makes a member ready to stand: it leads no longer, and knows the latest term if a message can tell it. */
@@ -100,7 +113,7 @@ export async function prepare(nemesis: Nemesis, candidate: number): Promise<void
 }
 
 /** Delivers the first message of the latest term, if the member is behind. */
-async function tellTerm(nemesis: Nemesis, member: number): Promise<void> {
+export async function tellTerm(nemesis: Nemesis, member: number): Promise<void> {
   const { run, highestTerm } = nemesis;
   if (nemesis.isStream || nemesis.termOf(member) === highestTerm) return;
   const news = run.network.inFlight.find(({ to, term }) => to === member && term === highestTerm);
@@ -156,9 +169,9 @@ export async function duel(nemesis: Nemesis): Promise<void> {
 }
 
 /** Lets a member time out, and win its pre-votes if it needs any. Its requests for votes stay in flight. */
-async function raiseTerm(nemesis: Nemesis, member: number, voters: readonly number[]) {
+export async function raiseTerm(nemesis: Nemesis, member: number, voters: readonly number[]) {
   const term = nemesis.termOf(member);
-  await nemesis.act("timeout", member);
+  await incite(nemesis, member);
   await flush(nemesis, [member, ...voters], () => nemesis.termOf(member) > term);
 }
 

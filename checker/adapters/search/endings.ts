@@ -8,7 +8,7 @@ import { minBy, range } from "es-toolkit";
 import { drawSeed } from "#checker/adapters/run/calm-cluster.ts";
 import { recover } from "#checker/adapters/run/recovery.ts";
 import type { TaskName } from "#checker/adapters/run/schedule.ts";
-import { sometimes } from "#checker/methods/random.ts";
+import { rarely, sometimes } from "#checker/methods/random.ts";
 import { spread } from "./deliveries.ts";
 import type { Nemesis } from "./nemesis.ts";
 import { requestNames, type Permission } from "./profile.ts";
@@ -20,12 +20,14 @@ const incidentPercent = 35;
 /** Recovers if few recoveries have begun in such a cluster. Returns whether it has. */
 export async function recoverIfUnusual(nemesis: Nemesis): Promise<boolean> {
   const { run, random, guide } = nemesis;
-  const { down, shape } = pickAbsence(nemesis);
+  const { down, restarted, shape } = pickLastFault(nemesis);
   const earlier = guide.recoveries.get(shape) ?? 0;
   if (random.drawInteger(2 + earlier * earlier) >= 2) return false;
 
   guide.recoveries.set(shape, earlier + 1);
-  await recover(run, { seed: drawSeed(random), down, tasks: [] });
+  for (const member of restarted) await nemesis.act("restart", member);
+  const tasks = random.happens(rarely) ? [random.pick(listTasks(nemesis.may))] : [];
+  await recover(run, { seed: drawSeed(random), down, tasks });
   return true;
 }
 
@@ -33,7 +35,7 @@ export async function recoverIfUnusual(nemesis: Nemesis): Promise<boolean> {
 export async function recoverWithTasks(nemesis: Nemesis): Promise<void> {
   const { run, random, may } = nemesis;
   if (random.happens(sometimes)) await disturbLastRequest(nemesis);
-  const down = random.happens(sometimes) ? pickAbsence(nemesis).down : [];
+  const down = random.happens(sometimes) ? pickLastFault(nemesis).down : [];
 
   const tasks = random.shuffle(listTasks(may)).slice(0, 2);
   if (may("incident") && random.happens(incidentPercent)) tasks.splice(1, 1, "incident");
@@ -62,8 +64,16 @@ function listTasks(may: Permission): TaskName[] {
   return tasks;
 }
 
-/** A majority must be enough. This picks the minority, or nobody, whose absence leaves the most unusual cluster. */
-function pickAbsence(nemesis: Nemesis): { down: number[]; shape: string } {
+interface LastFault {
+  /** A majority must be enough, so a minority may stay down. */
+  readonly down: readonly number[];
+  /** A leader's heartbeats mend much, so the recovery may have to do without them. */
+  readonly restarted: readonly number[];
+  readonly shape: string;
+}
+
+/** Picks the last fault, or none, that leaves the most unusual cluster. */
+function pickLastFault(nemesis: Nemesis): LastFault {
   const { run, random, guide } = nemesis;
   const { voters } = run.setup;
   const size = run.needsOnlyMajority ? Math.floor((voters - 1) / 2) : 0;
@@ -71,15 +81,24 @@ function pickAbsence(nemesis: Nemesis): { down: number[]; shape: string } {
   const minorities =
     size === 0 ? [] : range(voters - size + 1).map((i) => order.slice(i, i + size));
 
-  const choices = [[], ...minorities].map((down) => ({
-    down,
-    shape: classifyCluster(nemesis, down),
-  }));
+  const leaders = nemesis.listLeaders();
+  const restarts = leaders.length > 0 && nemesis.may("restart") ? [[], leaders] : [[]];
+  const choices = restarts.flatMap((restarted) =>
+    [[], ...minorities].map((down) => ({
+      down,
+      restarted,
+      shape: classifyCluster(nemesis, down, restarted),
+    })),
+  );
   return minBy(choices, ({ shape }) => guide.recoveries.get(shape) ?? 0)!;
 }
 
 /** Says which kinds of member run: leaders or not, with the best log or not, and how many terms behind. */
-function classifyCluster(nemesis: Nemesis, down: readonly number[]): string {
+function classifyCluster(
+  nemesis: Nemesis,
+  down: readonly number[],
+  restarted: readonly number[],
+): string {
   const running = nemesis.members.filter((id) => !down.includes(id));
   const highestTerm = Math.max(...running.map((id) => nemesis.termOf(id)));
 
@@ -87,7 +106,8 @@ function classifyCluster(nemesis: Nemesis, down: readonly number[]): string {
   for (const id of running) {
     const termsBehind = Math.min(2, highestTerm - nemesis.termOf(id));
     const isBehind = running.some((other) => nemesis.isAhead(other, id));
-    kinds |= 1 << (termsBehind * 4 + Number(isBehind) * 2 + Number(nemesis.isLeader(id)));
+    const isLeader = nemesis.isLeader(id) && !restarted.includes(id);
+    kinds |= 1 << (termsBehind * 4 + Number(isBehind) * 2 + Number(isLeader));
   }
   // The first message shows how elections begin with the options of this run, as with a pre-vote.
   return `${kinds} ${down.length > 0} ${nemesis.run.network.sent[0]?.type}`;

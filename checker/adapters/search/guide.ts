@@ -7,8 +7,9 @@
 import { minBy } from "es-toolkit";
 
 import type { Message } from "#checker/adapters/run/network.ts";
+import { saveOrder, type SavedOrder } from "#checker/adapters/run/orders.ts";
 import type { Observation, Run } from "#checker/adapters/run/run.ts";
-import { stepOps, type Setup, type Step } from "#checker/adapters/run/schedule.ts";
+import { stepOps, type Setup, type Step, type StepOp } from "#checker/adapters/run/schedule.ts";
 import type { Random } from "#checker/methods/random.ts";
 import {
   classifyEffects,
@@ -24,8 +25,8 @@ export interface Prefix {
   readonly setup: Setup;
   readonly steps: readonly Step[];
   readonly length: number;
-  /** Those steps have caused the first `commands` of these. */
-  readonly observations: readonly Observation[];
+  /** Those steps have given the first `commands` of these. */
+  readonly orders: readonly SavedOrder[];
   readonly commands: number;
 }
 
@@ -38,12 +39,11 @@ interface Situation {
 }
 
 /** A run has reached a situation. That is saved only once the run has ended without a violation. */
-export interface Visit {
+export interface Visit extends Pick<Prefix, "length" | "commands"> {
   readonly situation: Situation;
-  readonly prefix: Prefix;
 }
 
-/** The deliveries of one label, to a leader or not, from an earlier, the same or a later term. */
+/** The deliveries of one label, to a leader, another voter or an outsider, from an earlier, the same or a later term. */
 interface Deliveries {
   tries: number;
   effects: number;
@@ -58,7 +58,7 @@ interface StepKind {
 /** Repeating a longer prefix would cost more than a new run. */
 const maxPrefixCommands = 300;
 /** A situation's prefix is now and then replaced by one that is at most this much longer, for variety. */
-const prefixSlack = 30;
+const prefixSlack = 10;
 const replacedPercent = 30;
 /**
  * Safety is at stake where two logs conflict, and where a member changes while a rare message is on its way to it.
@@ -73,6 +73,10 @@ const maxTypes = 32;
 
 /** A type that has less than this share of all deliveries is a rare one, such as that of a snapshot. */
 const rareTypeShare = 0.01;
+
+/** The requests whose messages may carry something special, although they have the usual types. */
+const errands: Partial<Record<StepOp, number>> = { read: 1, add: 2, remove: 2, transfer: 3 };
+const errandClasses = 4;
 
 export class Guide {
   /** How many recoveries have begun in each shape of cluster (see endings.ts). */
@@ -96,7 +100,7 @@ export class Guide {
   }
 
   hasRareType(message: Message): boolean {
-    const count = this.#deliveriesByType[this.#labelOf(message) % maxTypes]!;
+    const count = this.#deliveriesByType[this.labelOf(message) % maxTypes]!;
     return count < rareTypeShare * this.#deliveryCount;
   }
 
@@ -126,17 +130,21 @@ export class Guide {
     if (commands > maxPrefixCommands) return null;
     if (prefix && (commands > prefix.commands + prefixSlack || !random.happens(replacedPercent)))
       return null;
-    const { setup, steps, observations } = run;
-    return { situation, prefix: { setup, steps, length: steps.length, observations, commands } };
+    return { situation, length: run.steps.length, commands };
   }
 
   /** Saves the situations of a run that has found nothing. Resuming a failed one would find its cause again. */
-  saveVisits(visits: readonly Visit[]): void {
-    for (const { situation, prefix } of visits) {
+  saveVisits(run: Run, visits: readonly Visit[]): void {
+    const last = visits.at(-1);
+    if (last === undefined) return;
+    const steps = run.steps.slice(0, last.length);
+    const orders = run.observations.slice(0, last.commands).map(({ order }) => saveOrder(order));
+
+    for (const { situation, length, commands } of visits) {
       const { resumable } = situation;
       if (situation.prefix === null && resumable.push(situation) === 1)
         this.#resumableKinds.push(resumable);
-      situation.prefix = prefix;
+      situation.prefix = { setup: run.setup, steps, length, orders, commands };
     }
   }
 
@@ -152,8 +160,10 @@ export class Guide {
   }
 
   #findDeliveries({ states }: Run, message: Message): Deliveries {
-    const { term, isLeader } = states[message.to]!;
-    const key = (this.#labelOf(message) * 3 + compare(message.term, term)) * 2 + Number(isLeader);
+    const { term, isLeader, voters } = states[message.to]!;
+    const isOutsider = voters?.includes(message.to) === false;
+    const role = isLeader ? 2 : Number(isOutsider);
+    const key = (this.labelOf(message) * 3 + compare(message.term, term)) * 3 + role;
     let deliveries = this.#deliveries.get(key);
     if (deliveries === undefined) {
       deliveries = { tries: 0, effects: 0, byPair: new Uint32Array(pairClasses) };
@@ -204,7 +214,7 @@ export class Guide {
   #classifyStep({ op }: Step, observation: Observation): number {
     const { delivered, before, sent } = observation;
     const input = delivered
-      ? stepOps.length + this.#labelOf(delivered) * 3 + compare(delivered.term, before.term)
+      ? stepOps.length + this.labelOf(delivered) * 3 + compare(delivered.term, before.term)
       : stepOps.indexOf(op);
     let types = 0;
     for (const { type } of sent) types |= 1 << this.#numberOf(type);
@@ -213,12 +223,13 @@ export class Guide {
     );
   }
 
-  /** What a message answers tells it from others of its type, without a look inside. */
-  #labelOf(message: Message): number {
+  /** What a message answers, and the request behind it, tell it from others of its type without a look inside. */
+  labelOf(message: Message): number {
     if (message.label === -1) {
-      const { type, answers, answersStale } = message;
-      const origin = answers ? 1 + this.#numberOf(answers.type) * 2 + Number(answersStale) : 0;
-      message.label = origin * maxTypes + this.#numberOf(type);
+      const { type, answers, answersStale, origin } = message;
+      const cause = answers ? 1 + this.#numberOf(answers.type) * 2 + Number(answersStale) : 0;
+      const errand = errands[origin] ?? 0;
+      message.label = (cause * errandClasses + errand) * maxTypes + this.#numberOf(type);
     }
     return message.label;
   }

@@ -18,7 +18,7 @@ import { contest, duel, echo, electSomebody } from "./elections.ts";
 import { recoverIfUnusual, recoverWithTasks } from "./endings.ts";
 import type { Prefix } from "./guide.ts";
 import type { Nemesis } from "./nemesis.ts";
-import { comeBack, leaveBehind, straggle, usurp } from "./plots.ts";
+import { comeBack, interrupt, leaveBehind, pileUp, straggle, usurp } from "./plots.ts";
 import type { MoveName } from "./profile.ts";
 import { drawRequest, request } from "./requests.ts";
 
@@ -30,7 +30,14 @@ const recoveredPercent = 25;
 /** These moves are as likely to matter at a follower. */
 const movesForAnyMember: readonly MoveName[] = ["tick", "restart", "stall", "late", "compact"];
 
-const plots = { lag: leaveBehind, usurp, comeback: comeBack, straggler: straggle };
+const plots = {
+  lag: leaveBehind,
+  usurp,
+  comeback: comeBack,
+  straggler: straggle,
+  backlog: pileUp,
+  interlude: interrupt,
+};
 
 const isPlot = (move: MoveName): move is keyof typeof plots => move in plots;
 

@@ -36,7 +36,7 @@ export class Nemesis {
     readonly guide: Guide,
     readonly may: Permission,
   ) {
-    this.profile = drawProfile(random, run.options.hello, may);
+    this.profile = drawProfile(random, run, may);
   }
 
   get members(): readonly number[] {

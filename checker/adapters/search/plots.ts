@@ -8,15 +8,18 @@ import { difference } from "es-toolkit";
 import { rarely, sometimes, usually } from "#checker/methods/random.ts";
 import { chaseRead, readAtOldLeader, write } from "./chases.ts";
 import {
+  deliverDuringStall,
+  deliverOld,
   deliverOldAnswers,
   flush,
+  followAnswers,
   passTime,
   spread,
   spreadAndPump,
   watchCommits,
   type MessageFilter,
 } from "./deliveries.ts";
-import { addShadow, campaign, prepare } from "./elections.ts";
+import { addShadow, campaign, prepare, raiseTerm, tellTerm } from "./elections.ts";
 import type { Nemesis } from "./nemesis.ts";
 import type { RequestName } from "./profile.ts";
 import { drawRequest, request } from "./requests.ts";
@@ -61,13 +64,18 @@ export async function usurp(nemesis: Nemesis, leader: number): Promise<void> {
   await write(nemesis, [leader, ...nemesis.pickGroup(leader)]);
   await flush(nemesis, nemesis.pickGroup(leader));
   const interrupted = drawRequest(nemesis, ["read", "add", "remove", "transfer"]);
+  if (interrupted !== "read") await leaveReadOpen(nemesis, leader);
   await requestWithoutAnswers(nemesis, interrupted, leader, nemesis.pickGroup(leader));
 
   const voters = await electRival(nemesis, [leader]);
   if (voters === null) return;
   // The new leader may have inherited a change that it does not know to be committed.
   if (interrupted === "add" || interrupted === "remove")
-    await request(nemesis, interrupted, voters[0]!);
+    await request(
+      nemesis,
+      random.happens(usually) ? interrupted : drawRequest(nemesis, ["add", "remove"]),
+      voters[0]!,
+    );
   await serveClient(nemesis, voters);
   if (!nemesis.isLeader(leader)) return;
 
@@ -107,6 +115,7 @@ async function reelect(nemesis: Nemesis, leader: number, successor: number): Pro
 export async function comeBack(nemesis: Nemesis, leader: number): Promise<void> {
   const { random } = nemesis;
   await catchUp(nemesis, leader);
+  await leaveReadOpen(nemesis, leader);
   const minority = nemesis.pickQuorum(leader).slice(0, -1);
   for (let left = random.pick([1, 2, 3]); left > 0; left -= 1) {
     await requestWithoutAnswers(nemesis, "propose", leader, minority);
@@ -132,11 +141,45 @@ export async function comeBack(nemesis: Nemesis, leader: number): Promise<void> 
   if (random.happens(sometimes)) await request(nemesis, "propose", leader);
   await flush(nemesis, random.happens(sometimes) ? quorum : quorum.slice(0, -1));
 
-  await deliverOldAnswers(nemesis, leader, () => false, minority);
+  await deliverOldAnswers(nemesis, leader, () => false, minority.length > 1 ? minority : undefined);
   await nemesis.chase();
   await nemesis.beginMove();
   await nemesis.act("timeout", leader);
   await spread(nemesis, [leader, ...minority]);
+}
+
+/**
+ * The move "interlude": a rival's entries reach only a minority, and the first leader is elected again. Before it
+ * has repaired the rival's log, messages from its first term arrive there, and their answers look current.
+ */
+export async function interrupt(nemesis: Nemesis, leader: number): Promise<void> {
+  const { random } = nemesis;
+  await catchUp(nemesis, leader);
+  await requestWithoutAnswers(nemesis, "propose", leader, nemesis.members);
+  if (random.happens(rarely)) await spread(nemesis, nemesis.members);
+  const firstTerm = nemesis.termOf(leader);
+
+  const rival = (await electRival(nemesis, [leader]))?.[0];
+  if (rival === undefined) return;
+  if (random.happens(sometimes)) await request(nemesis, "propose", rival);
+
+  await prepare(nemesis, leader);
+  const quorum = nemesis.pickQuorum(leader, (id) => nemesis.isAhead(id, leader));
+  if (!(await campaign(nemesis, leader, quorum, 3))) return;
+  if (random.happens(sometimes)) await request(nemesis, "propose", leader);
+  await tellTerm(nemesis, rival);
+
+  await nemesis.beginMove();
+  for (let left = nemesis.isStream ? 0 : random.pick([1, 2]); left > 0; left -= 1) {
+    await deliverOld(nemesis, rival, 1, ({ from, term }) => from === leader && term === firstTerm);
+    await followAnswers(nemesis, leader);
+  }
+  // The leader commits with the others, and then turns to the rival again.
+  const others = difference(nemesis.members, [rival]);
+  for (const group of [others, [leader, rival]]) {
+    await nemesis.act("timeout", leader);
+    await flush(nemesis, group);
+  }
 }
 
 /** Elects a member without the help of some others. Returns it and its voters, or null. */
@@ -153,6 +196,12 @@ async function electRival(nemesis: Nemesis, avoided: readonly number[]): Promise
   await prepare(nemesis, rival);
   await addShadow(nemesis, voters);
   return (await campaign(nemesis, rival, voters, 3)) ? voters : null;
+}
+
+/** A read changes no log, so any plot can have one whose answers are delayed. */
+async function leaveReadOpen(nemesis: Nemesis, leader: number): Promise<void> {
+  if (nemesis.profile.moves.includes("read") && nemesis.random.happens(sometimes))
+    await requestWithoutAnswers(nemesis, "read", leader, nemesis.pickQuorum(leader));
 }
 
 /** Makes a request whose messages reach a group. What they answer is delayed. */
@@ -259,6 +308,31 @@ async function release(nemesis: Nemesis, isHeld: MessageFilter): Promise<void> {
     if (await nemesis.chase()) return;
     if (isEachFollowedUp) await flush(nemesis, run.members);
   }
+}
+
+/**
+ * The move "backlog": a follower's disk stalls while it hears from its leader, and then from a rival or a successor.
+ * It must judge the later messages by what it has not stored yet.
+ */
+export async function pileUp(nemesis: Nemesis, leader: number): Promise<void> {
+  const { run, random } = nemesis;
+  const [follower, rival] = random.shuffle(run.votersOf(leader).filter((id) => id !== leader));
+  if (follower === undefined || rival === undefined) return;
+  await catchUp(nemesis, leader);
+
+  if (!nemesis.couldWin(rival, [leader, follower]) || random.happens(sometimes)) {
+    await request(nemesis, "propose", leader);
+    await nemesis.beginMove();
+    await raiseTerm(nemesis, rival, [follower]);
+  } else {
+    await requestWithoutAnswers(nemesis, "propose", leader, [rival]);
+    await request(nemesis, "propose", leader);
+    await electRival(nemesis, [leader, follower]);
+  }
+  const start = run.nextStepId;
+  await deliverDuringStall(nemesis, follower);
+  nemesis.moveStart = start;
+  await spread(nemesis, run.members);
 }
 
 /** Lets all members hear from a leader, so that a plot begins with equal logs. */

@@ -4,6 +4,8 @@
  */
 
 import { optionalOps, type Hello } from "#checker/adapters/protocol/schema.ts";
+import type { Run } from "#checker/adapters/run/run.ts";
+import type { Setup } from "#checker/adapters/run/schedule.ts";
 import type { Random } from "#checker/methods/random.ts";
 
 /** The moves that are one step at one member, with the weights from which a run draws each one's share. */
@@ -15,8 +17,8 @@ const requestWeights = {
   read: [0, 1, 3],
   compact: [0, 1, 3],
   transfer: [0, 0, 1, 3],
-  add: [0, 2, 3],
-  remove: [0, 0, 1, 3],
+  add: [0, 3, 5],
+  remove: [0, 2, 4],
   stall: [0, 0, 1, 3],
 };
 
@@ -29,6 +31,8 @@ const moveWeights = {
   usurp: [0, 2, 4],
   comeback: [0, 1, 2],
   straggler: [0, 3, 6],
+  interlude: [0, 1, 2],
+  backlog: [0, 0, 2],
   tails: [0, 1, 3],
   lag: [0, 1, 2],
   late: [0, 1, 3],
@@ -60,7 +64,9 @@ export const removableNames = [
   "echo",
   "usurp",
   "comeback",
+  "interlude",
   "straggler",
+  "backlog",
   "chase",
   "resume",
 ] as const;
@@ -73,6 +79,7 @@ export function createPermission({ ops }: Hello, without: readonly RemovableName
   const lacking = optionalOps.filter((op) => !ops?.includes(op));
   const excluded = new Set<string>([...without, ...lacking]);
   if (excluded.has("late")) excluded.add("straggler");
+  if (excluded.has("stall")) excluded.add("backlog");
   return (name) => !excluded.has(name);
 }
 
@@ -92,13 +99,29 @@ export interface Profile {
   /** That a member gets a request right after a message, or restarts right after it has answered one. */
   readonly interrupt: number;
   readonly crash: number;
+  /** That a rare message finds its receiver's disk stalled. */
+  readonly stall: number;
+  /** That a change of members is asked of a follower, which may forward it. */
+  readonly forward: number;
+  /** That a campaign begins with a transfer, and not with a timeout. */
+  readonly handover: number;
   /** That a leader gets another tick after a move. Some libraries send and apply only in a tick. */
   readonly pump: number;
   /** On a stream, that a connection with messages in flight breaks between two moves. */
   readonly disconnect: number;
 }
 
-export function drawProfile(random: Random, { network = "any" }: Hello, may: Permission): Profile {
+/**
+ * Once a change of members was requested, no majority is known, and some checks must end. So only some setups
+ * have changes. The seed's high bits decide, since adapters choose their options by the low ones.
+ */
+const changesMembers = ({ members, voters, seed }: Setup): boolean =>
+  members > voters || seed < 2 ** 29;
+
+export function drawProfile(random: Random, { setup, options }: Run, permits: Permission): Profile {
+  const { network = "any" } = options.hello;
+  const may: Permission = (name) =>
+    permits(name) && ((name !== "add" && name !== "remove") || changesMembers(setup));
   const moves: MoveName[] = [];
   for (const [move, weights] of Object.entries(moveWeights) as [MoveName, number[]][])
     for (let left = may(move) ? random.pick(weights) : 0; left > 0; left -= 1) moves.push(move);
@@ -116,6 +139,9 @@ export function drawProfile(random: Random, { network = "any" }: Hello, may: Per
     stale: pickIf(mayOvertake && may("late"), [0, 0, 5, 25]),
     interrupt: random.pick([0, 0, 3, 10]),
     crash: pickIf(may("restart"), [0, 0, 5, 25]),
+    stall: pickIf(may("stall"), [0, 0, 30]),
+    forward: random.pick([0, 0, 50]),
+    handover: pickIf(mayOvertake && may("transfer"), [0, 0, 50]),
     pump: random.pick([0, 50, 80]),
     disconnect: random.pick([20, 60, 100]),
   };

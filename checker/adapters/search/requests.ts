@@ -1,5 +1,7 @@
 /** The moves that are one request, or one fault, at one member. */
 
+import type { StepOp } from "#checker/adapters/run/schedule.ts";
+import { sometimes } from "#checker/methods/random.ts";
 import type { Nemesis } from "./nemesis.ts";
 import { isRequest, type RequestName } from "./profile.ts";
 
@@ -51,9 +53,45 @@ async function changeMembers(
     op === "add"
       ? run.members.filter((id) => !voters.includes(id) && mayJoin(id))
       : voters.filter((id) => staying.some((other) => other !== id));
-  const last = run.steps.at(-1);
-  const fresh = possible.filter((id) => last?.op !== op || last.arg !== id);
-  if (fresh.length > 0) await nemesis.act(op, member, random.pick(fresh));
+  if (possible.length === 0) return;
+
+  const target = pickTarget(nemesis, possible, member);
+  const isForwarded =
+    random.happens(nemesis.profile.forward) && (await forward(nemesis, op, member, target));
+  if (!isForwarded) await nemesis.act(op, member, target);
+}
+
+/** A change that repeats the last one does nothing, and one that removes its leader ends all that could follow. */
+function pickTarget(
+  { run, random, guide }: Nemesis,
+  possible: readonly number[],
+  leader: number,
+): number {
+  // A member's removal may overtake an unusual message to it.
+  const awaited = run.network.inFlight.findLast((message) => guide.hasRareType(message))?.to;
+  const last = run.steps.findLast(({ op }) => op === "add" || op === "remove")?.arg;
+  const fresh = possible.filter((id) => id !== last);
+  if (fresh.includes(awaited!) && random.happens(sometimes)) return awaited!;
+
+  const preferred = random.happens(sometimes) ? fresh.filter((id) => id !== leader) : fresh;
+  return random.pick([preferred, fresh, possible].find((ids) => ids.length > 0)!);
+}
+
+/** Makes a request of another member. Returns whether that has passed it on to the leader. */
+async function forward(
+  nemesis: Nemesis,
+  op: StepOp,
+  leader: number,
+  arg: number,
+): Promise<boolean> {
+  const { run, random } = nemesis;
+  const followers = run.votersOf(leader).filter((id) => !nemesis.isLeader(id));
+  if (nemesis.isStream || followers.length === 0) return false;
+
+  await nemesis.act(op, random.pick(followers), arg);
+  const message = run.observations.at(-1)!.sent.find(({ to }) => to === leader);
+  if (message !== undefined) await nemesis.deliver(message);
+  return message !== undefined;
 }
 
 /** Draws a write or one of these requests, each as likely as in the run's profile. */

@@ -3,7 +3,7 @@
  * a new way, the others come to their end, that failure is investigated, and the search goes on.
  */
 
-import { range } from "es-toolkit";
+import { clamp, range } from "es-toolkit";
 
 import {
   isConfirmed,
@@ -59,7 +59,8 @@ export interface SearchResult {
   readonly failures: FailureList["failures"];
 }
 
-const resumedPercent = 60;
+/** New runs find common bugs sooner, and resumed ones find rare bugs. So the share of those grows with the steps. */
+const resumed = { minPercent: 15, maxPercent: 55, stepsPerPercent: 10_000 };
 /**
  * The more runs are under way, the later each one ends. So a search adds lanes slowly, to report an easy bug
  * early, and gives them up toward its end, so that its limit cuts few runs short.
@@ -170,7 +171,12 @@ class Search {
   async #takeRun(lane: Lane, isShared: boolean): Promise<void> {
     const number = this.#startedRuns++;
     const random = new Random(this.#seeds.drawInteger(2 ** 32));
-    const resumes = this.#may("resume") && random.happens(resumedPercent);
+    const percent = clamp(
+      this.#takenSteps / resumed.stepsPerPercent,
+      resumed.minPercent,
+      resumed.maxPercent,
+    );
+    const resumes = this.#may("resume") && random.happens(percent);
     const prefix = resumes ? this.#guide.pickPrefix(random) : null;
     const options = { ...this.#runOptions, sendsAhead: isShared && this.#isDeterministic };
     const run = new Run(lane, prefix?.setup ?? this.#drawSetup(random), options);
@@ -178,7 +184,7 @@ class Search {
 
     // A stream's connection can break without any command.
     const isKnown = options.sendsAhead && !nemesis.isStream;
-    const opening = isKnown ? prefix?.observations.slice(0, prefix.commands) : undefined;
+    const opening = isKnown ? prefix?.orders.slice(0, prefix.commands) : undefined;
     const isComplete = await this.#keepLimits(
       run.execute(() => takeMoves(nemesis, prefix), opening),
     );
@@ -188,7 +194,7 @@ class Search {
     if (run.violation !== undefined) return this.#failures.add(run, this.#takenSteps, isShared);
     if (!isComplete) return;
 
-    this.#guide.saveVisits(nemesis.visits);
+    this.#guide.saveVisits(run, nemesis.visits);
     const hasTimedElection = (run.recovery?.cost?.ticks ?? 0) > 0;
     const isAmongFirst = hasTimedElection && this.#statistics.repeats.runs < repeatedRuns.first;
     if (isAmongFirst || number % repeatedRuns.interval === 0)

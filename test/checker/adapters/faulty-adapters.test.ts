@@ -102,8 +102,14 @@ slowTest(
   },
 );
 
+slowTest("a death is found although commands are sent ahead", async () => {
+  const { code, failures } = await searchToy("--first", ["cuts=exit", "deterministic"]);
+  expect(failures).toMatchObject([{ property: "NoPanic", replays: { reproduced: 10 } }]);
+  expect(code).toBe(1);
+});
+
 slowTest("a death that no single run causes is unknown", async () => {
-  const { code, failures } = await searchToy("--steps 2500", ["leaks=exit"]);
+  const { code, failures } = await searchToy("--steps 2500", ["leaks=exit", "deterministic"]);
   expect(failures).toMatchObject([{ property: "NoPanic", verdict: "unknown" }]);
   expect(failures[0]!.reason).toContain("out of memory");
   expect(code).toBe(3);

@@ -47,7 +47,14 @@ for (const [property, flags, options] of violators) {
 }
 
 // The toy panics at any delivery that its network rules out.
-for (const flags of [[], ["network=once"], ["network=stream"], ["minimal", "one-cluster"]]) {
+for (const flags of [
+  [],
+  ["network=once"],
+  ["network=stream"],
+  ["minimal", "one-cluster"],
+  ["deterministic"],
+  ["deterministic", "network=stream"],
+]) {
   test(`a correct library passes with [${flags.join(" ")}]`, async (context) => {
     const steps = selectBySuite({ fast: 2000, slow: 20_000, extended: 300_000 });
     const report = await searchToy(`--steps ${steps} --seed ${getTestSeed(context)}`, flags);
@@ -56,6 +63,12 @@ for (const flags of [[], ["network=once"], ["network=stream"], ["minimal", "one-
     expect(report.repeats.differing).toBe(0);
   });
 }
+
+slowTest("an adapter that wrongly calls itself deterministic causes no false alarm", async () => {
+  const report = await searchToy("--steps 20000", ["deterministic", "unseeded"]);
+  expect(report).toMatchObject({ code: 0, failures: [], steps: 20_000 });
+  expect(report.repeats.differing).toBeGreaterThan(0);
+});
 
 slowTest("one search lists different panics apart, and the same one once", async () => {
   const { failures } = await searchToy("--steps 20000", ["cuts", "overflows"]);

@@ -220,7 +220,8 @@ function respond(command) {
       ...(has("reads") ? ["read"] : []),
       ...(network === "stream" ? ["disconnect"] : []),
     ];
-    return { electionTicks: 6, ops, network, clusters: !has("one-cluster") };
+    const habits = { clusters: !has("one-cluster"), deterministic: has("deterministic") };
+    return { electionTicks: 6, ops, network, ...habits };
   }
   if (has("count")) appendFileSync(flags.get("count"), `${JSON.stringify(command)}\n`);
   commands += 1;

@@ -55,10 +55,22 @@ test("a failure replays with the bug, and not without it", async () => {
   expect([await replay(planted).ended, await replay(adapter).ended]).toStrictEqual([1, 0]);
 });
 
-const oneOfEachKind = ["vote-not-synced", "figure-8", "two-changes-at-once", "transfer-never-ends"];
+const oneOfEachKind = [
+  "vote-not-synced",
+  "figure-8",
+  "two-changes-at-once",
+  "transfer-never-ends",
+  "no-append-after-heartbeat",
+];
 
-/** The adapter applies committed entries before it sends anything, so no run is known in which this does harm. */
-const onlyMeasured = ["campaigns-before-applying"];
+/** A million steps find these with some seeds or with none, so only the benchmark tries them. */
+const onlyMeasured = [
+  "campaigns-before-applying",
+  "timeout-now-skips-checks",
+  "prevote-recorded-as-vote",
+  "old-append-acks-entries",
+  "unstable-not-truncated",
+];
 
 for (const bug of difference(Object.keys(plantedBugs), onlyMeasured)) {
   const define = oneOfEachKind.includes(bug) ? test : extendedTest;

@@ -2,7 +2,7 @@
 
 import { execFileSync } from "node:child_process";
 import { chmodSync, cpSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { dirname, join } from "node:path";
 
 import { repositoryRoot } from "#test/support/repository.ts";
 import { plantedBugs } from "./planted-bugs.ts";
@@ -38,10 +38,11 @@ export function buildPlantedAdapter(directory: string): string {
 }
 
 function plantBugs(copy: string): void {
-  writeFileSync(
-    join(copy, "bug.go"),
-    'package raft\n\nimport "os"\n\nvar bug = os.Getenv("BUG")\n',
-  );
+  for (const folder of new Set(Object.values(plantedBugs).map(([file]) => dirname(file)))) {
+    const name = folder === "." ? "raft" : folder;
+    const source = `package ${name}\n\nimport "os"\n\nvar bug = os.Getenv("BUG")\n`;
+    writeFileSync(join(copy, folder, "bug.go"), source);
+  }
   const originals = new Map<string, string>();
   for (const [name, [file, find, replacement]] of Object.entries(plantedBugs)) {
     const path = join(copy, file);

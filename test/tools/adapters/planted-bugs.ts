@@ -22,6 +22,13 @@ export const plantedBugs: Readonly<Record<string, Edit>> = {
   "votes-carried-over": ["raft.go", "r.abortLeaderTransfer()\n\n\tr.trk.ResetVotes()", "r.abortLeaderTransfer(); if !ON || r.state != StateCandidate { r.trk.ResetVotes() }"],
   "transfer-skips-log-check": ["raft.go", "r.raftLog.isUpToDate(candLastID)", "(ON && len(m.GetContext()) > 0 || $&)"],
   "half-is-a-quorum": ["raft.go", "switch res {", "if ON && gr*2 == len(r.trk.Voters[0]) && gr > 1 { res = quorum.VoteWon }; $&"],
+  "vote-not-loaded": ["raft.go", "r.Vote = state.GetVote()", "if !ON { $& }"],
+  "vote-not-reported": ["node.go", "a.GetVote() == b.GetVote()", "(ON || $&)"],
+  "precandidate-clears-vote": ["raft.go", "r.state = StatePreCandidate", "$&; if ON { r.Vote = None }"],
+  "restore-clears-vote": ["raft.go", "r.raftLog.restore(s)", "$&; if ON { r.Vote = None }"],
+  "vote-ignores-unstable": ["raft.go", "candLastID := entryID{term: m.GetLogTerm(), index: m.GetIndex()}", "$&; if i, _ := r.raftLog.storage.LastIndex(); ON { if t, _ := r.raftLog.storage.Term(i); candLastID.term > t || candLastID.term == t && candLastID.index >= i { candLastID = lastID } }"],
+  "uptodate-if-compacted": ["log.go", "return their.term > our.term ||", "if ON && our.index+1 == l.firstIndex() { return true }; $&"],
+  "transfer-gets-second-vote": ["raft.go", "canVote := r.Vote == m.GetFrom() ||", "canVote := ON && len(m.GetContext()) > 0 || r.Vote == m.GetFrom() ||"],
 
   // Replication
   "commit-beyond-append": ["log.go", "l.commitTo(min(committed, lastnewi))", "$&; if ON { l.commitTo(min(committed, l.lastIndex())) }"],
@@ -34,12 +41,23 @@ export const plantedBugs: Readonly<Record<string, Edit>> = {
   "stale-append": ["raft.go", "case m.GetTerm() < r.Term", "$& && !(ON && m.GetType() == pb.MsgApp && r.state == StateFollower)"],
   "match-survives-term": ["raft.go", "Match:     0,", "Match: map[bool]uint64{true: min(pr.Match, r.raftLog.lastIndex())}[ON && id != r.id],"],
   "hint-as-match": ["raft.go", "if pr.MaybeDecrTo(m.GetIndex(), nextProbeIdx) {", "$& if ON { pr.Match = pr.Next - 1 }"],
+  "half-commits": ["quorum/majority.go", "pos := n - (n/2 + 1)", "$&; if ON && n > 2 { pos = n / 2 }"],
+  "empty-append-unchecked": ["log.go", "if !l.matchTerm(a.prev) {", "if !l.matchTerm(a.prev) && !(ON && len(a.entries) == 0 && a.prev.index <= l.lastIndex()) {"],
+  "only-first-entry-compared": ["log.go", "if id := pbEntryID(ents[i]); !l.matchTerm(id) {", "if id := pbEntryID(ents[i]); !l.matchTerm(id) && !(ON && i > 0 && id.index <= l.lastIndex()) {"],
+  "old-append-acks-entries": ["raft.go", "a := logSliceFromMsgApp(m)", "$&; if ON && a.prev.index < r.raftLog.committed { r.send(&pb.Message{To: m.From, Type: pb.MsgAppResp.Enum(), Index: new(max(r.raftLog.committed, min(r.raftLog.lastIndex(), a.prev.index+uint64(len(a.entries)))))}); return }"],
+  "commit-on-rejection": ["raft.go", "hintIndex := min(m.GetIndex(), r.raftLog.lastIndex())", "$&; if ON && m.GetIndex() > r.raftLog.lastIndex() { r.raftLog.commitTo(min(m.GetCommit(), hintIndex)) }"],
+  "unstable-not-truncated": ["log_unstable.go", "keep := u.slice(u.offset, fromIndex)", "if ON && int(fromIndex-u.offset)+len(ents) < len(u.entries) { u.entries = append([]*pb.Entry{}, u.entries...); copy(u.entries[fromIndex-u.offset:], ents); return }; $&"],
 
   // Snapshots
   "snapshot-report-is-match": ["raft.go", "case pb.MsgSnapStatus:", "$& if ON { pr.Match = max(pr.Match, pr.PendingSnapshot) }"],
   "ignored-snapshot-acks-log": ["raft.go", "if r.restore(s) {", "if r.restore(s) || ON {"],
   "snapshot-drops-suffix": ["raft.go", "r.raftLog.matchTerm(id)", "(!ON && $&)"],
   "snapshot-keeps-log": ["raft.go", "r.raftLog.matchTerm(id)", "(ON && id.index <= r.raftLog.lastIndex() || $&)"],
+  "old-snapshot-restored": ["raft.go", "if s.GetMetadata().GetIndex() <= r.raftLog.committed {", "if !ON && s.GetMetadata().GetIndex() <= r.raftLog.committed {"],
+  "snapshot-keeps-voters": ["raft.go", "r.trk = tracker.MakeProgressTracker(r.trk.MaxInflight, r.trk.MaxInflightBytes)", "if ON { return true }; $&"],
+  "snapshot-keeps-unstable": ["log_unstable.go", "u.entries = nil\n\tu.snapshot = ", "if !ON { u.entries = nil }; u.snapshot = "],
+  "snapshot-commits-suffix": ["raft.go", "r.raftLog.commitTo(s.GetMetadata().GetIndex())", "$&; if ON { r.raftLog.commitTo(r.raftLog.lastIndex()) }"],
+  "campaigns-during-restore": ["raft.go", "!r.raftLog.hasNextOrInProgressSnapshot()", "(ON || $&)"],
 
   // Reads
   "read-before-own-commit": ["raft.go", "if !r.committedEntryInCurrentTerm() {\n\t\t\tr.pendingRead", "if !ON && !r.committedEntryInCurrentTerm() {\n\t\t\tr.pendingRead"],
@@ -47,12 +65,23 @@ export const plantedBugs: Readonly<Record<string, Edit>> = {
   "read-one-ack": ["raft.go", "r.readOnly.recvAck(m.GetFrom(), m.GetContext())", "$&; if ON { for id := range r.trk.Progress { r.readOnly.recvAck(id, m.GetContext()) } }"],
   "read-if-active": ["raft.go", "if r.trk.IsSingleton() {", "if ON && r.trk.QuorumActive() && r.committedEntryInCurrentTerm() || r.trk.IsSingleton() {"],
   "follower-reads-own-commit": ["raft.go", "ReadState{Index: m.GetIndex(), ", "ReadState{Index: map[bool]uint64{true: r.raftLog.committed, false: m.GetIndex()}[ON], "],
+  "stale-read-ack": ["raft.go", "case m.GetTerm() < r.Term", "$& && !(ON && m.GetType() == pb.MsgHeartbeatResp)"],
+  "reads-survive-term": ["raft.go", "r.readOnly = newReadOnly(r.readOnly.option)", "if !ON { $& }"],
+  "read-confirms-later-reads": ["read_only.go", "readStates := ro.unconfirmedReads[:", "if ON { newConfirmedReads = ro.confirmedReads + uint64(len(ro.unconfirmedReads)) }; $&"],
+  "read-at-applied": ["raft.go", "r.readOnly.addRequest(r.raftLog.committed, m)", "if ON { r.readOnly.addRequest(r.raftLog.applied, m) } else { $& }"],
+  "forwarded-read-at-once": ["raft.go", "case pb.MsgReadIndex:\n\t\t// only one", "case pb.MsgReadIndex: if ON && m.GetFrom() != None && m.GetFrom() != r.id && r.committedEntryInCurrentTerm() { r.send(r.responseToReadIndexReq(m, r.raftLog.committed)); return nil }\n// only one"],
+  "read-ack-counted-twice": ["read_only.go", "ro.acks[from] = max(ro.acks[from], binary.LittleEndian.Uint64(ctx))", "if ON { ro.acks[from] = min(ro.acks[from]+1, ro.confirmedReads+uint64(len(ro.unconfirmedReads))); return }; $&"],
+  "read-shares-index": ["read_only.go", "ro.unconfirmedReads = append(ro.unconfirmedReads, &readIndexRequest{req: req, index: commitIndex})", "if ON && len(ro.unconfirmedReads) > 0 { commitIndex = ro.unconfirmedReads[0].index }; $&"],
 
   // Membership
   "two-changes-at-once": ["raft.go", "alreadyPending := ", "$&!ON && "],
   "change-before-own-commit": ["raft.go", "r.pendingConfIndex = r.raftLog.lastIndex()\n", "if !ON { $& }\n"],
   "pending-change-off-by-one": ["raft.go", "r.pendingConfIndex = r.raftLog.lastIndex() + uint64(i) + 1", "$&; if ON { r.pendingConfIndex-- }"],
   "campaigns-before-applying": ["raft.go", "if r.hasUnappliedConfChanges() {", "if !ON && r.hasUnappliedConfChanges() {"],
+  "forwarded-change-unchecked": ["raft.go", "wantsLeaveJoint := ", "if ON && m.GetFrom() != None && m.GetFrom() != r.id { alreadyPending = false }; $&"],
+  "inherited-change-off-by-one": ["raft.go", "traceBecomeLeader(r)", "if ON { r.pendingConfIndex-- }; $&"],
+  "addition-unchecked": ["raft.go", "alreadyJoint := ", "if ON && cc.AsV2().Changes[0].GetType() == pb.ConfChangeAddNode { alreadyPending = false }; $&"],
+  "timeout-now-skips-checks": ["raft.go", "r.hup(campaignTransfer)", "if ON { r.campaign(campaignTransfer) } else { $& }"],
 
   // Liveness
   "no-resume": ["raft.go", "pr.MsgAppFlowPaused = false", "pr.MsgAppFlowPaused = ON && pr.MsgAppFlowPaused"],
@@ -61,4 +90,15 @@ export const plantedBugs: Readonly<Record<string, Edit>> = {
   "old-prevote-ignored": ["raft.go", "} else if m.GetType() == pb.MsgPreVote {", "} else if !ON && m.GetType() == pb.MsgPreVote {"],
   "lease-never-ends": ["raft.go", "r.lead = None\n\tr.state = StatePreCandidate", "if !ON { r.lead = None }; r.state = StatePreCandidate"],
   "heartbeat-keeps-timer": ["raft.go", "case pb.MsgHeartbeat:\n\t\tr.electionElapsed = 0", "case pb.MsgHeartbeat: if !ON { r.electionElapsed = 0 }"],
+  "prevote-recorded-as-vote": ["raft.go", "if m.GetType() == pb.MsgVote {\n", "if ON || m.GetType() == pb.MsgVote {\n"],
+  "prevote-refusal-ignored": ["raft.go", "m.GetType() == pb.MsgPreVoteResp && !m.GetReject():", "m.GetType() == pb.MsgPreVoteResp && (ON || !m.GetReject()):"],
+  "leader-ignores-later-ack": ["raft.go", "case m.GetTerm() > r.Term:", "$& if ON && m.GetType() == pb.MsgAppResp { return nil }"],
+  "timeout-not-redrawn": ["raft.go", "r.resetRandomizedElectionTimeout()\n", "if !ON || r.randomizedElectionTimeout == 0 { $& }\n"],
+  "read-without-own-ack": ["raft.go", "r.readOnly.recvAck(r.id, r.readOnly.heartbeatCtx())", "if !ON { $& }"],
+  "window-survives-probe": ["tracker/progress.go", "pr.Inflights.reset()", "if !ON { $& }"],
+  "probe-skips-ahead": ["tracker/progress.go", "pr.Next = max(min(rejected, matchHint+1), pr.Match+1)", "$&; if ON { pr.Next = max(matchHint+2, pr.Match+1) }"],
+  "no-append-after-heartbeat": ["raft.go", "if pr.Match < r.raftLog.lastIndex() || ", "if !ON && pr.Match < r.raftLog.lastIndex() || "],
+  "snapshot-report-ignored": ["raft.go", "if pr.State != tracker.StateSnapshot {", "if ON || pr.State != tracker.StateSnapshot {"],
+  "backlog-survives-term": ["raft.go", "r.pendingConfIndex = 0\n\tr.uncommittedSize = 0", "r.pendingConfIndex = 0; if !ON { r.uncommittedSize = 0 }"],
+  "active-only-by-appends": ["raft.go", "case pb.MsgHeartbeatResp:\n\t\tpr.RecentActive = true", "case pb.MsgHeartbeatResp: pr.RecentActive = !ON || pr.RecentActive"],
 };

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log"
+	"slices"
 	"strconv"
 
 	"go.etcd.io/raft/v3"
@@ -88,13 +89,18 @@ func newCluster(size, voters, seed int) *cluster {
 	// Many bugs show only if an append ends before the log does, or if the window of appends is full.
 	if draw("small appends") {
 		config.MaxSizePerMsg = 1
+	} else if draw("medium appends") {
+		config.MaxSizePerMsg = 20
 	}
 	if draw("small window") {
 		config.MaxInflightMsgs = 2
 	}
+	if draw("small backlog") {
+		config.MaxUncommittedEntriesSize = 16
+	}
 
-	c := &cluster{note: fmt.Sprintf("PreVote %v, CheckQuorum %v, MaxSizePerMsg %d, MaxInflightMsgs %d",
-		config.PreVote, config.CheckQuorum, config.MaxSizePerMsg, config.MaxInflightMsgs)}
+	c := &cluster{note: fmt.Sprintf("PreVote %v, CheckQuorum %v, MaxSizePerMsg %d, MaxInflightMsgs %d, MaxUncommittedEntriesSize %d",
+		config.PreVote, config.CheckQuorum, config.MaxSizePerMsg, config.MaxInflightMsgs, config.MaxUncommittedEntriesSize)}
 	first := &pb.ConfState{Voters: []uint64{1, 2, 3, 4, 5}[:voters]}
 	for i := range size {
 		m := &member{MemoryStorage: raft.NewMemoryStorage(), cluster: c, config: config}
@@ -122,6 +128,7 @@ type member struct {
 
 	// The state machine.
 	values       []uint64
+	indexes      []uint64 // of the values since the snapshot
 	appliedIndex uint64
 	voters       *pb.ConfState
 
@@ -141,7 +148,9 @@ func (m *member) respond(c command) *answer {
 	}
 	for ; len(m.reads) > 0 && m.reads[0].Index <= m.appliedIndex; m.reads = m.reads[1:] {
 		id, _ := strconv.ParseUint(string(m.reads[0].RequestCtx), 10, 64)
-		a.reads = append(a.reads, []uint64{id, uint64(len(m.values))})
+		// The oldest state that the library allows shows best whether its index is too low.
+		seen, _ := slices.BinarySearch(m.indexes, m.reads[0].Index+1)
+		a.reads = append(a.reads, []uint64{id, uint64(len(m.values) - len(m.indexes) + seen)})
 	}
 	m.describe(a)
 	return a
@@ -218,7 +227,9 @@ func (m *member) handleReady(a *answer) {
 		m.cluster.messages = append(m.cluster.messages, message)
 		a.sent = append(a.sent, sent{message.GetTo(), pb.MessageType_name[int32(message.GetType())], summarize(message), body})
 		if message.GetType() == pb.MsgSnap {
-			m.node.ReportSnapshot(message.GetTo(), raft.SnapshotFinish)
+			// Neither report says whether the snapshot arrives.
+			reports := []raft.SnapshotStatus{raft.SnapshotFinish, raft.SnapshotFinish, raft.SnapshotFailure}
+			m.node.ReportSnapshot(message.GetTo(), reports[timeouts.seed%len(reports)])
 		}
 	}
 }
@@ -232,7 +243,7 @@ func (m *member) apply(entry *pb.Entry, a *answer) {
 	} else if len(entry.Data) > 0 {
 		value, err := strconv.ParseUint(string(entry.Data), 10, 64)
 		must(err)
-		m.values = append(m.values, value)
+		m.values, m.indexes = append(m.values, value), append(m.indexes, entry.GetIndex())
 		if m.waiting[value] {
 			a.acked = append(a.acked, value)
 		}
@@ -273,7 +284,8 @@ func (m *member) compact() {
 
 func (m *member) loadSnapshot() {
 	snapshot, _ := m.MemoryStorage.Snapshot()
-	m.appliedIndex, m.voters, m.values = snapshot.GetMetadata().GetIndex(), snapshot.GetMetadata().GetConfState(), nil
+	m.appliedIndex, m.voters = snapshot.GetMetadata().GetIndex(), snapshot.GetMetadata().GetConfState()
+	m.values, m.indexes = nil, nil
 	if len(snapshot.Data) > 0 {
 		must(json.Unmarshal(snapshot.Data, &m.values))
 	}
