@@ -156,13 +156,15 @@ export async function interrupt(nemesis: Nemesis, leader: number): Promise<void>
   const { random } = nemesis;
   await catchUp(nemesis, leader);
   await requestWithoutAnswers(nemesis, "propose", leader, nemesis.members);
-  if (random.happens(rarely)) await spread(nemesis, nemesis.members);
+  if (random.happens(sometimes)) await flush(nemesis, nemesis.members);
   const firstTerm = nemesis.termOf(leader);
 
   const rival = (await electRival(nemesis, [leader]))?.[0];
   if (rival === undefined) return;
   if (random.happens(sometimes)) await request(nemesis, "propose", rival);
 
+  // A leader that has restarted may know of fewer commits than its followers.
+  if (nemesis.may("restart") && random.happens(sometimes)) await nemesis.act("restart", leader);
   await prepare(nemesis, leader);
   const quorum = nemesis.pickQuorum(leader, (id) => nemesis.isAhead(id, leader));
   if (!(await campaign(nemesis, leader, quorum, 3))) return;
@@ -174,7 +176,8 @@ export async function interrupt(nemesis: Nemesis, leader: number): Promise<void>
     await deliverOld(nemesis, rival, 1, ({ from, term }) => from === leader && term === firstTerm);
     await followAnswers(nemesis, leader);
   }
-  // The leader commits with the others, and then turns to the rival again.
+  // The leader may commit with the others, and then turns to the rival again.
+  if (random.happens(sometimes)) await nemesis.beginMove();
   const others = difference(nemesis.members, [rival]);
   for (const group of [others, [leader, rival]]) {
     await nemesis.act("timeout", leader);

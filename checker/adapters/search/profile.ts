@@ -31,7 +31,7 @@ const moveWeights = {
   usurp: [0, 2, 4],
   comeback: [0, 1, 2],
   straggler: [0, 3, 6],
-  interlude: [0, 1, 2],
+  interlude: [0, 2, 4],
   backlog: [0, 0, 2],
   tails: [0, 1, 3],
   lag: [0, 1, 2],
