@@ -15,6 +15,7 @@ import { setTimeout } from "node:timers/promises";
 
 import { attempt } from "es-toolkit";
 
+import { rejectInputAsOutput } from "#traces/util/files.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { createWriteError, ensureDirectory } from "./atomic.ts";
 import { isOwnFile, saveFiles, type FileTexts } from "./save-files.ts";
@@ -98,6 +99,7 @@ const maxLockMs = 5000;
 const retryMs = 20;
 
 async function whileLocked<Value>(directory: string, act: () => Value): Promise<Value> {
+  rejectInputAsOutput(directory);
   const [error] = attempt(() => ensureDirectory(directory));
   if (error !== null) throw createWriteError(directory, error);
 
