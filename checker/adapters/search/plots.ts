@@ -235,13 +235,9 @@ export async function straggle(nemesis: Nemesis, leader: number): Promise<void> 
   const straggler = random.pick(followers);
 
   const start = run.nextStepId;
-  const name = drawRequest(nemesis, ["transfer", "read", "add", "remove"]);
-  if (name === "transfer") await nemesis.act(name, leader, straggler);
-  else await request(nemesis, name, leader);
-  const end = run.nextStepId + random.pick([0, 0, 0, 1, 2, 4]);
-  await flush(nemesis, [leader, straggler], () => run.nextStepId >= end);
-
-  await goOnWithout(nemesis, straggler, leader, name);
+  if (nemesis.profile.moves.includes("compact") && random.happens(rarely))
+    await compactAmidWrites(nemesis, straggler, leader);
+  else await cutOffAmidRequest(nemesis, straggler, leader);
 
   const isHeld: MessageFilter = ({ from, to, cause }) =>
     (from === straggler || to === straggler) && (cause >= start || nemesis.isStream);
@@ -253,6 +249,34 @@ export async function straggle(nemesis: Nemesis, leader: number): Promise<void> 
   if (!run.stalled.has(straggler)) return;
   await nemesis.act("sync", straggler);
   await release(nemesis, isHeld);
+}
+
+/** The others commit the first of a few writes, and the leader takes a snapshot that ends before the rest. */
+async function compactAmidWrites(
+  nemesis: Nemesis,
+  straggler: number,
+  leader: number,
+): Promise<void> {
+  const { run, random } = nemesis;
+  for (let left = random.pick([2, 3]); left > 0; left -= 1)
+    await nemesis.act("propose", leader, run.nextRequest);
+  await flush(nemesis, difference(run.members, [straggler]), watchCommits(run));
+  await nemesis.act("compact", leader);
+}
+
+async function cutOffAmidRequest(
+  nemesis: Nemesis,
+  straggler: number,
+  leader: number,
+): Promise<void> {
+  const { run, random } = nemesis;
+  const name = drawRequest(nemesis, ["transfer", "read", "add", "remove"]);
+  if (name === "transfer") await nemesis.act(name, leader, straggler);
+  else await request(nemesis, name, leader);
+  const end = run.nextStepId + random.pick([0, 0, 0, 1, 2, 4]);
+  await flush(nemesis, [leader, straggler], () => run.nextStepId >= end);
+
+  await goOnWithout(nemesis, straggler, leader, name);
 }
 
 /** The others elect a new leader, or commit writes and changes, and compact their logs. */

@@ -70,7 +70,6 @@ const onlyMeasured = [
   "prevote-recorded-as-vote",
   "old-append-acks-entries",
   "unstable-not-truncated",
-  "snapshot-drops-suffix",
 ];
 
 for (const bug of difference(Object.keys(plantedBugs), onlyMeasured)) {
