@@ -41,9 +41,13 @@ export interface Transcript {
   readonly blocks: readonly (readonly ShownCommand[])[];
 }
 
+/** "quorate test" is the name of a feature, and a word in capitals stands for the reader's own. */
+const isWholeCommand = (inline: string): boolean =>
+  /^(npx )?quorate /.test(inline) && inline !== "quorate test" && !/ [A-Z]{3,}( |$)/.test(inline);
+
 /**
  * Extracts the files and commands of a document. A command is a line of an `sh` block, a `$` line
- * of a `console` block, or inline code that begins with `npx quorate ` or `quorate `.
+ * of a `console` block, or inline code that is a whole command of quorate.
  *
  * @throws Error for any other code block than `text`, so that a mistyped one is not left untested.
  */
@@ -54,8 +58,7 @@ export function parseTranscript(markdown: string): Transcript {
   for (const [, info = "", body = "", inline] of markdown.matchAll(code)) {
     const fileName = / file=(\S+)$/.exec(info)?.[1];
     if (inline !== undefined) {
-      if (/^(npx )?quorate /.test(inline))
-        blocks.push([{ ...parseCommand(inline), isInline: true }]);
+      if (isWholeCommand(inline)) blocks.push([{ ...parseCommand(inline), isInline: true }]);
     } else if (fileName !== undefined) {
       files.set(fileName, body);
     } else if (info === "sh") {
