@@ -126,13 +126,14 @@ export function decideVerdict(
       // A design may have no transfers.
       if (finding.property.kind === "transfer" && !task.mustDecide)
         return { verdict: "not checked", reason: "the leader accepts no transfer" };
+      const reason = vacuityDescriptions[finding.vacuity];
       // The suite also reads from a sole voter, whose reads can be stale without any other member's term.
       // Its search says nothing about reads after a change of leader, so it must not outrank one that does.
       if (finding.vacuity === "noRelevantRead" && !task.mustDecide)
-        return { verdict: "none found", reason: vacuityDescriptions[finding.vacuity] };
+        return { verdict: "none found", reason, isFullySearched: true };
       // If no execution on any network exercises an invariant, the variant never does what that is about.
       const verdict = finding.vacuity === "onAnyNetwork" ? "unknown" : "vacuous";
-      return { verdict, reason: vacuityDescriptions[finding.vacuity] };
+      return { verdict, reason };
     }
     case "undecided":
       break;

@@ -39,6 +39,17 @@ test.for<[string, Result[]]>([
     everyday(stable, { ...stable, assumes: ["it is pure"] }),
   ],
   [
+    "Small scenarios | hold | in every interleaving, with 3 members",
+    everyday(stable, searched("LinearizableReads", "none found", { isFullySearched: true })),
+  ],
+  [
+    "Small scenarios | none found | in 1 scenario with 3 members; 1 not searched completely",
+    [
+      searched("LinearizableReads", "none found", { isFullySearched: true }),
+      searched("StepDowns", "none found"),
+    ].map((result) => moveTo("everydayFault", result, "fault")),
+  ],
+  [
     "Small scenarios | none found | in 2 scenarios with 3 members; 1 not searched completely",
     everyday(stable, searched("StepDowns", "none found")),
   ],
