@@ -41,7 +41,7 @@ export function Cited({ statement, files }: { statement: Statement; files: reado
       <summary>
         <Prose text={text} /> <span class="location">{formatCitation(statement, files)}</span>
       </summary>
-      <pre>{lines.map((each) => `${formatLine(each)}\n`)}</pre>
+      <pre>{lines.map((each, i) => [<Prose key={i} text={formatLine(each)} />, "\n"])}</pre>
     </details>
   );
 }
