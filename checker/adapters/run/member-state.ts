@@ -78,3 +78,9 @@ export function findLastCommonIndex(a: ReportedLog, b: ReportedLog): number {
   while (index >= first && a.terms[index - a.first] !== b.terms[index - b.first]) index -= 1;
   return index;
 }
+
+/** Tests whether a leader has yet to commit an entry of its term. An older one may wait for a new write (§5.4.2). */
+export function hasOpenEntry({ log, commit, term }: MemberState): boolean {
+  if (log === undefined || commit === undefined) return false;
+  return commit < lastIndexOf(log) && log.terms.at(-1) === term;
+}

@@ -9,7 +9,7 @@
 import { Random, sometimes } from "#checker/methods/random.ts";
 import { formatCountWithNoun, formatList } from "#traces/util/format.ts";
 import { CalmCluster, drawSeed } from "./calm-cluster.ts";
-import { termAt } from "./member-state.ts";
+import { hasOpenEntry, termAt } from "./member-state.ts";
 import type { RecoveryCost, RecoveryRecord, Run } from "./run.ts";
 import type { RecoveryPlan, StepOp, TaskName } from "./schedule.ts";
 
@@ -85,9 +85,25 @@ class Recovery {
     const cluster = this.#cluster;
     const [start, campaigns] = [cluster.now, this.run.campaigns];
     await cluster.tick();
-    if (!(await this.#catchUpWithoutWrite()) || !(await this.#write())) return null;
+    const hasSettled =
+      (await this.#commitWithoutWrite()) &&
+      (await this.#catchUpWithoutWrite()) &&
+      (await this.#write());
+    if (!hasSettled) return null;
     const ticks = Math.max(0, cluster.leaderSince - start);
     return { elections: this.run.campaigns - campaigns, ticks };
+  }
+
+  /** A new write would hide that the client of an earlier one waits for ever. */
+  async #commitWithoutWrite(): Promise<boolean> {
+    const isReached = (): boolean => !hasOpenEntry(this.run.states[this.#cluster.leader]!);
+    if (isReached()) return true;
+
+    return this.#achieve({
+      name: "commit",
+      isReached,
+      describeLack: () => "the leader does not commit its last entry",
+    });
   }
 
   /** A new write would hide that a follower gets what it has missed only together with that. */

@@ -6,6 +6,7 @@
 import { minBy, range } from "es-toolkit";
 
 import { drawSeed } from "#checker/adapters/run/calm-cluster.ts";
+import { hasOpenEntry } from "#checker/adapters/run/member-state.ts";
 import { recover } from "#checker/adapters/run/recovery.ts";
 import type { TaskName } from "#checker/adapters/run/schedule.ts";
 import { rarely, sometimes } from "#checker/methods/random.ts";
@@ -93,7 +94,10 @@ function pickLastFault(nemesis: Nemesis): LastFault {
   return minBy(choices, ({ shape }) => guide.recoveries.get(shape) ?? 0)!;
 }
 
-/** Says which kinds of member run: leaders or not, with the best log or not, and how many terms behind. */
+/**
+ * Says which kinds of member run: leaders or not, with the best log or not, and how many terms behind. If a leader
+ * has yet to commit an entry, it also says among how many voters.
+ */
 function classifyCluster(
   nemesis: Nemesis,
   down: readonly number[],
@@ -103,12 +107,15 @@ function classifyCluster(
   const highestTerm = Math.max(...running.map((id) => nemesis.termOf(id)));
 
   let kinds = 0;
+  let awaitedVoters = 0;
   for (const id of running) {
     const termsBehind = Math.min(2, highestTerm - nemesis.termOf(id));
     const isBehind = running.some((other) => nemesis.isAhead(other, id));
     const isLeader = nemesis.isLeader(id) && !restarted.includes(id);
     kinds |= 1 << (termsBehind * 4 + Number(isBehind) * 2 + Number(isLeader));
+    if (isLeader && hasOpenEntry(nemesis.run.states[id]!))
+      awaitedVoters = nemesis.run.votersOf(id).length;
   }
   // The first message shows how elections begin with the options of this run, as with a pre-vote.
-  return `${kinds} ${down.length > 0} ${nemesis.run.network.sent[0]?.type}`;
+  return `${kinds} ${awaitedVoters} ${down.length > 0} ${nemesis.run.network.sent[0]?.type}`;
 }
