@@ -149,23 +149,37 @@ export async function duel(nemesis: Nemesis): Promise<void> {
   for (const rival of rivals) await prepare(nemesis, rival);
   if (nemesis.hasSeenLease) await endLeases(nemesis, voters);
   await nemesis.beginMove();
-  const duelStart = nemesis.moveStart;
   for (const rival of rivals) await raiseTerm(nemesis, rival, voters);
 
   // A voter may learn of the term before it is asked, so that its vote is all that it has to store.
-  if (random.happens(sometimes)) {
-    nemesis.moveStart = run.nextStepId;
-    const voter = random.pick(voters);
-    await nemesis.act("timeout", voter);
-    await flush(nemesis, [voter, random.pick(rivals)]);
-    nemesis.moveStart = duelStart;
-  }
+  if (random.happens(sometimes))
+    await campaignAside(nemesis, random.pick(voters), [random.pick(rivals)]);
 
   for (const rival of rivals) {
+    // A voter that has voted may stand itself, and lose, before the rival has its answer.
+    const loser = voters.find((id) => !nemesis.couldWin(id));
+    if (loser !== undefined && random.happens(sometimes)) {
+      const ask = run.network.inFlight.findLast(({ from, to }) => from === rival && to === loser);
+      if (ask !== undefined && !nemesis.isStream) await nemesis.deliver(ask);
+      await campaignAside(nemesis, loser, run.members);
+    }
     await flush(nemesis, [rival, ...voters], () => nemesis.isLeader(rival));
     if (nemesis.may("restart") && random.happens(sometimes))
       for (const voter of voters) await nemesis.act("restart", voter);
   }
+}
+
+/** Lets a member time out and ask some others, while the messages of the current move wait. */
+async function campaignAside(
+  nemesis: Nemesis,
+  member: number,
+  others: readonly number[],
+): Promise<void> {
+  const { moveStart } = nemesis;
+  nemesis.moveStart = nemesis.run.nextStepId;
+  await nemesis.act("timeout", member);
+  await flush(nemesis, [member, ...others]);
+  nemesis.moveStart = moveStart;
 }
 
 /** Lets a member time out, and win its pre-votes if it needs any. Its requests for votes stay in flight. */

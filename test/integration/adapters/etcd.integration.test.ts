@@ -70,6 +70,7 @@ const onlyMeasured = [
   "prevote-recorded-as-vote",
   "old-append-acks-entries",
   "unstable-not-truncated",
+  "snapshot-matches-later-term",
 ];
 
 for (const bug of difference(Object.keys(plantedBugs), onlyMeasured)) {
