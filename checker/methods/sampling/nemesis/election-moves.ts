@@ -73,7 +73,31 @@ function handOver(nemesis: Nemesis, leader: NodeId): void {
     isWithin([leader, to], message) && (message.from === leader || message.type !== "MsgApp");
   nemesis.flush(passes);
   nemesis.apply({ kind: "transfer", member: leader, draw: nemesis.draw, to });
+  if (nemesis.random.happens(rarely)) return retryTransfer(nemesis, leader, to);
   nemesis.flush(passes);
+}
+
+/**
+ * Delays a transfer until the leader gives it up, and commits a write without the target. The client then asks again,
+ * and the target gets the first request. So it campaigns with the leader's consent, although it lacks an entry.
+ */
+function retryTransfer(nemesis: Nemesis, leader: NodeId, to: NodeId): void {
+  const { network, rules } = nemesis;
+  const late = network.pending.filter((message) => message.to === to);
+  const quorum = pickQuorum(nemesis, leader, difference(rules.members, [to]), "commit");
+  const reachesQuorum: MessageFilter = (message) => isWithin(quorum, message);
+
+  for (let left = rules.electionTick; left > 0; left -= 1) {
+    nemesis.act("tick", leader);
+    nemesis.flush(reachesQuorum);
+  }
+  nemesis.act("propose", leader);
+  nemesis.flush(reachesQuorum);
+
+  nemesis.apply({ kind: "transfer", member: leader, draw: nemesis.draw, to });
+  network.delayPending();
+  for (const message of late) nemesis.deliver(message);
+  nemesis.flush(isVote);
 }
 
 /** The move "contest": up to three members campaign at once, and their votes arrive in any order. */

@@ -56,6 +56,16 @@ extendedTest(
   },
 );
 
+extendedTest(
+  "a random search lets a client retry a transfer whose first request is late",
+  async () => {
+    const plan = planFor(findCase("votes-for-transferee.variant.mjs"));
+    const tasks = plan.tasks.filter(({ scope }) => "handsOver" in scope);
+    const { traces } = await runPlan({ ...plan, tasks, assessesCoverage: false });
+    expect(replay(traces["LeaderCompleteness"]!).ok).toBe(true);
+  },
+);
+
 slowTest("the reads of a sole voter do not show that reads hold", async () => {
   const { results } = await runSearch(defineChange("etcd-3.6+parallel-fsync"), "sole-voter");
   const ofReads = results.filter(({ property }) => property === "LinearizableReads");
