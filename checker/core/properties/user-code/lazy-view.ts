@@ -13,6 +13,7 @@ import type { Member } from "#model/cluster/member.ts";
 import { memoizeByObject } from "#model/memoize.ts";
 import type { NodeState, VariantModuleState } from "#model/raft/node.ts";
 import { nameMembers } from "#traces/format/member-names.ts";
+import { toTraceProgress } from "#traces/format/record.ts";
 import { freeze } from "#traces/util/freeze.ts";
 import { toStrictView } from "./strict-view.ts";
 import {
@@ -54,9 +55,11 @@ export function viewLazily(
         const own = viewOwn(node, up, rules);
         return own && toStrictOwn(own);
       }
+      case "progress":
+        return convertField(field, toTraceProgress(node), cluster);
       default:
         if (!isCopiedFromNode(field, node)) return Reflect.get(getWhole(), field);
-        return convertField(node, field, cluster);
+        return convertField(field, node[field], cluster);
     }
   }
 
@@ -74,18 +77,13 @@ export function viewLazily(
 /** States that have the same `own` object share its view, so that a read need not copy it. */
 const toStrictOwn = memoizeByObject((own: VariantModuleState) => toStrictView(own, "own"));
 
-/** The fields of a node that a view omits or rearranges. */
-const indirectFields: readonly string[] = ["id", "progress", ...hiddenFields];
+const omittedFields: readonly string[] = ["id", ...hiddenFields];
 
 const isCopiedFromNode = (field: string, node: NodeState): field is keyof NodeState =>
-  Object.hasOwn(node, field) && !indirectFields.includes(field);
+  Object.hasOwn(node, field) && !omittedFields.includes(field);
 
 /** Converts one field of a node. Its name tells `nameMembers` whether it holds a member's ID. */
-function convertField(
-  node: NodeState,
-  field: keyof NodeState,
-  { members }: ViewedCluster,
-): unknown {
-  const named = nameMembers<object>({ [field]: node[field] }, members);
+function convertField(field: keyof NodeState, value: unknown, { members }: ViewedCluster): unknown {
+  const named = nameMembers<object>({ [field]: value }, members);
   return freeze(toStrictView<unknown>(Reflect.get(named, field), field));
 }
