@@ -18,7 +18,13 @@ import { basename, dirname, join } from "node:path";
 import { attempt, omit, uniq } from "es-toolkit";
 
 import type { Question } from "#checker/check/question.ts";
-import { isViolation, sortResults, type Result, type Row } from "#checker/check/result.ts";
+import {
+  hasSuspectedRun,
+  isViolation,
+  sortResults,
+  type Result,
+  type Row,
+} from "#checker/check/result.ts";
 import { findCulprit } from "#checker/check/decide-answer.ts";
 import { eventuallyRecovers } from "#checker/core/properties/recovery.ts";
 import type { Trace } from "#traces/format/documents.ts";
@@ -63,9 +69,9 @@ export function selectTrace(rows: readonly Row[]): Trace | undefined {
 const hasStuckRun = ({ property, cause, trace }: Result): boolean =>
   property === eventuallyRecovers.name && cause !== "suspicion" && trace?.claim.kind === "walk";
 
-/** Returns the way into such a state. Beside a counterexample, there is no note on it. */
+/** Returns the way into such a state. Beside an execution that the screen shows, there is no note on it. */
 export const findStuckRun = (row: Row): Trace | undefined =>
-  findCounterexample(row) ? undefined : sortResults(row.results).find(hasStuckRun)?.trace;
+  findShownTrace(row) ? undefined : sortResults(row.results).find(hasStuckRun)?.trace;
 
 export function findCounterexample(row: Row): Trace | undefined {
   const culprit = findCulprit(row);
@@ -75,8 +81,7 @@ export function findCounterexample(row: Row): Trace | undefined {
 /** Returns the execution behind an answer: the counterexample, or the way into a suspected state. */
 export function findShownTrace(row: Row): Trace | undefined {
   const culprit = findCulprit(row);
-  const isWalk = culprit?.cause === "suspicion" && culprit.trace?.claim.kind === "walk";
-  return isWalk ? culprit.trace : findCounterexample(row);
+  return culprit && hasSuspectedRun(culprit) ? culprit.trace : findCounterexample(row);
 }
 
 export const serializeTrace = (trace: Trace, directory?: string): string =>

@@ -2,7 +2,7 @@
 
 import { expect } from "vitest";
 
-import { saveDirectory, selectTrace } from "#checker/check/report/files.ts";
+import { findStuckRun, saveDirectory, selectTrace } from "#checker/check/report/files.ts";
 import { verifyTrace } from "#checker/library/replay/verify.ts";
 import { checkPart, formatScreen } from "#test/checker/variants/designs.support.ts";
 import { findCase } from "#test/support/corpus.ts";
@@ -27,6 +27,12 @@ extendedTest("a suspicion shows a short execution that claims nothing", async (c
   expect(screen).not.toContain("Next");
 
   const copy = structuredClone(trace);
+  const { cause, ...culprit } = outcome.culprit!;
+  const lucky = { ...culprit, verdict: "none found" as const, notes: ["lucky"], trace: copy };
+  const withLucky = { ...outcome, results: [...outcome.results, lucky] };
+  expect(formatScreen(withLucky), "a note would seem to be about the table").not.toContain("lucky");
+  expect(findStuckRun(withLucky)).toBeUndefined();
+
   const other = { ...outcome, results: [{ ...outcome.culprit!, trace: copy }] };
   const saved = await saveDirectory(
     [outcome, other],
@@ -34,6 +40,15 @@ extendedTest("a suspicion shows a short execution that claims nothing", async (c
     () => Promise.resolve(""),
   );
   expect([...saved.traces.values()]).toEqual(["trace.json", "row-2.json"]);
+});
+
+extendedTest("a start that never settles shows the beginning of its run", async () => {
+  const outcome = await checkPart(findCase("silent-commit"), {
+    row: "generated-starts/first",
+    property: "EventuallyStableLeader",
+  });
+  expect(formatScreen(outcome)).toMatch(/^UNKNOWN .* did not settle .* start .* shuts down/);
+  expect(verifyTrace(selectTrace([outcome])!)).toMatchObject({ ok: true, isViolation: false });
 });
 
 extendedTest("a way out that needs great luck is mentioned, and saved", async (context) => {
