@@ -69,9 +69,9 @@ export function selectTrace(rows: readonly Row[]): Trace | undefined {
 const hasStuckRun = ({ property, cause, trace }: Result): boolean =>
   property === eventuallyRecovers.name && cause !== "suspicion" && trace?.claim.kind === "walk";
 
-/** Returns the way into such a state. Beside an execution that the screen shows, there is no note on it. */
+/** Returns the way into such a state. Beside a counterexample, there is no note on it. */
 export const findStuckRun = (row: Row): Trace | undefined =>
-  findShownTrace(row) ? undefined : sortResults(row.results).find(hasStuckRun)?.trace;
+  findCounterexample(row) ? undefined : sortResults(row.results).find(hasStuckRun)?.trace;
 
 export function findCounterexample(row: Row): Trace | undefined {
   const culprit = findCulprit(row);

@@ -2,7 +2,7 @@
 
 import { expect } from "vitest";
 
-import { findStuckRun, saveDirectory, selectTrace } from "#checker/check/report/files.ts";
+import { saveDirectory, selectTrace } from "#checker/check/report/files.ts";
 import { verifyTrace } from "#checker/library/replay/verify.ts";
 import { checkPart, formatScreen } from "#test/checker/variants/designs.support.ts";
 import { findCase } from "#test/support/corpus.ts";
@@ -30,8 +30,7 @@ extendedTest("a suspicion shows a short execution that claims nothing", async (c
   const { cause, ...culprit } = outcome.culprit!;
   const lucky = { ...culprit, verdict: "none found" as const, notes: ["lucky"], trace: copy };
   const withLucky = { ...outcome, results: [...outcome.results, lucky] };
-  expect(formatScreen(withLucky), "a note would seem to be about the table").not.toContain("lucky");
-  expect(findStuckRun(withLucky)).toBeUndefined();
+  expect(formatScreen(withLucky)).toContain("Note: apart from the suspected run, lucky.");
 
   const other = { ...outcome, results: [{ ...outcome.culprit!, trace: copy }] };
   const saved = await saveDirectory(
