@@ -43,12 +43,11 @@ function plantBugs(copy: string): void {
     const source = `package ${name}\n\nimport "os"\n\nvar bug = os.Getenv("BUG")\n`;
     writeFileSync(join(copy, folder, "bug.go"), source);
   }
-  const originals = new Map<string, string>();
   for (const [name, [file, find, replacement]] of Object.entries(plantedBugs)) {
     const path = join(copy, file);
     const text = readFileSync(path, "utf8");
-    if (!originals.has(file)) originals.set(file, text);
-    if (originals.get(file)!.split(find).length !== 2 || !text.includes(find))
+    // A second place may be in the code of an earlier bug, where this one would never run.
+    if (text.split(find).length !== 2)
       throw new Error(`${name}: expected one place in ${file} with ${find}`);
     writeFileSync(
       path,

@@ -54,7 +54,7 @@ export const plantedBugs: Readonly<Record<string, Edit>> = {
   "ignored-snapshot-acks-log": ["raft.go", "if r.restore(s) {", "if r.restore(s) || ON {"],
   "snapshot-drops-suffix": ["raft.go", "r.raftLog.matchTerm(id)", "(!ON && $&)"],
   "snapshot-keeps-log": ["raft.go", "r.raftLog.matchTerm(id)", "(ON && id.index <= r.raftLog.lastIndex() || $&)"],
-  "snapshot-matches-later-term": ["raft.go", "// Now go ahead and actually restore.", "if ON && r.raftLog.zeroTermOnOutOfBounds(r.raftLog.term(s.GetMetadata().GetIndex())) > s.GetMetadata().GetTerm() { r.raftLog.commitTo(s.GetMetadata().GetIndex()); return false }"],
+  "snapshot-matches-later-term": ["raft.go", "// Now go ahead and actually restore.", "if ON && r.raftLog.zeroTermOnOutOfBounds(r.raftLog.term(s.GetMetadata().GetIndex())) > s.GetMetadata().GetTerm() { at := s.GetMetadata().GetIndex(); r.raftLog.commitTo(at); return false }"],
   "old-snapshot-restored": ["raft.go", "if s.GetMetadata().GetIndex() <= r.raftLog.committed {", "if !ON && s.GetMetadata().GetIndex() <= r.raftLog.committed {"],
   "snapshot-keeps-voters": ["raft.go", "r.trk = tracker.MakeProgressTracker(r.trk.MaxInflight, r.trk.MaxInflightBytes)", "if ON { return true }; $&"],
   "snapshot-keeps-unstable": ["log_unstable.go", "u.entries = nil\n\tu.snapshot = ", "if !ON { u.entries = nil }; u.snapshot = "],
