@@ -119,7 +119,7 @@ function loadDeclarations(directory) {
   const entryPath = join(directory, "checker", "api.d.ts");
   const program = ts.createProgram([entryPath], {
     module: ts.ModuleKind.NodeNext,
-    lib: ["lib.es2023.d.ts"],
+    lib: ["lib.es2025.d.ts"],
     types: [],
     strict: true,
     exactOptionalPropertyTypes: true,

@@ -11,7 +11,6 @@
 import { compact, intersectionBy } from "es-toolkit";
 
 import { findProperty } from "#checker/core/properties/properties.ts";
-import { groupToMap } from "#traces/util/group.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { unmeasuredObject } from "./decide-verdict.ts";
 import { describeBug, listFoundBugs } from "./known-bugs.ts";
@@ -74,7 +73,7 @@ export function listCulprits({ question: { named }, results }: Row): Result[] {
 
 /** Returns the result that stands for each property. One violation or doubt outweighs any "holds". */
 export function selectForEachProperty(results: readonly Result[]): Result[] {
-  const byProperty = groupToMap(results, ({ property }) => property);
+  const byProperty = Map.groupBy(results, ({ property }) => property);
   return [...byProperty.values()].map((all) => {
     const prevailing = verdicts.find((verdict) => all.some((each) => each.verdict === verdict));
     return sortResults(all.filter(({ verdict }) => verdict === prevailing))[0]!;

@@ -13,7 +13,6 @@
  * states, and withdraws any that does not show what it claims.
  */
 
-import { groupToMap } from "#traces/util/group.ts";
 import { invariantSearch } from "./exhaustive/invariants/invariant-search.ts";
 import { progressSearch } from "./exhaustive/progress/progress-search.ts";
 import { userLivenessSearch } from "./exhaustive/progress/user-liveness.ts";
@@ -73,7 +72,7 @@ export async function checkModel(
 
   for (const method of methods) {
     const open = listOpenProperties(problem, method, runs);
-    for (const properties of groupToMap(open, (each) => method.nameGroup?.(each)).values()) {
+    for (const properties of Map.groupBy(open, (each) => method.nameGroup?.(each)).values()) {
       const part = { ...problem, properties, proved: listProved(problem, runs) };
       const run = await runMethod(method, part, limits, record);
       record(run);

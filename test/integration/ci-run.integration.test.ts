@@ -19,7 +19,7 @@ function runWithStandIns(context: TestContext, { fails = "none", hangs = "none" 
 case "$*" in
   "${fails}"*) exit 1 ;;
   "${hangs}"*) sleep 3600 ;;
-  "env GOVERSION") echo go1.26.0 ;;
+  "env GOVERSION") echo go1.27.0 ;;
 esac`;
   for (const name of ["npm", "npx", "go", "jq", "apt-get"])
     writeFileSync(join(directory, name), script, { mode: 0o755 });

@@ -4,8 +4,8 @@
  */
 
 import { range } from "es-toolkit";
-import fc from "fast-check";
-import { expect, test, type TestContext } from "vitest";
+import * as fc from "fast-check";
+import { expect, test } from "vitest";
 
 import { resolveModelOptions } from "#checker/options/setup.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
@@ -15,6 +15,7 @@ import { termAt } from "#model/raft/log.ts";
 import type { Message } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import { stepNodeUnfrozen } from "#model/raft/step.ts";
+import { findFailure } from "#test/support/find-failure.ts";
 import { createMutantStep } from "#test/support/mutants.ts";
 import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
 import { slowTest } from "#test/support/suite.ts";
@@ -92,7 +93,7 @@ const exchange = fc
   .tuple(member, fc.constantFrom("times out", "writes", "restarts"), fc.option(member))
   .map((fields) => new Exchange(...fields));
 
-function drive(context: TestContext, step: Cluster["step"]) {
+function drive(step: Cluster["step"]) {
   const histories: History[] = [];
   const property = fc.property(
     fc.commands([exchange], { maxCommands: 30, size: "max" }),
@@ -103,23 +104,26 @@ function drive(context: TestContext, step: Cluster["step"]) {
       fc.modelRun(() => ({ model, real }), commands);
     },
   );
-  return { histories, details: fc.check(property, createSeededFastCheckOptions(context, 200)) };
+  return { histories, property };
 }
 
 slowTest(
   "a cluster keeps one leader per term and one committed log under random commands",
-  (context) => {
-    const { histories, details } = drive(context, stepNodeUnfrozen);
-    expect(details.failed, fc.defaultReportMessage(details)).toBe(false);
+  async (context) => {
+    const { histories, property } = drive(stepNodeUnfrozen);
+    await fc.assert(property, createSeededFastCheckOptions(context, 200));
     expect(
       histories.filter(({ committedTerms }) => new Set(committedTerms).size > 1).length,
     ).toBeGreaterThan(40);
   },
 );
 
-test("the failure of a mutant that elects a stale log shrinks to a few commands", (context) => {
-  const { details } = drive(context, createMutantStep("mutant:no-log-comparison-in-votes"));
-  const report = fc.defaultReportMessage(details);
+test("the failure of a mutant that elects a stale log shrinks to a few commands", async (context) => {
+  const { property } = drive(createMutantStep("mutant:no-log-comparison-in-votes"));
+  const { report, ...details } = await findFailure(
+    property,
+    createSeededFastCheckOptions(context, 200),
+  );
   expect(String(details.errorInstance)).toMatch(/entry \d+ was replaced/);
   expect(details.numShrinks, report).toBeGreaterThan(0);
   expect([...details.counterexample![0]].length, report).toBeLessThanOrEqual(4);

@@ -1,6 +1,6 @@
 /** Tests the run-length encoded Raft log by comparing it with a plain list of terms. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 
 import { asLogIndex, incrementIndex, asTerm, type LogIndex, type Term } from "#model/raft/ids.ts";
@@ -39,7 +39,7 @@ const logOf = ({ base, terms }: ListLog): RaftLog => ({
 const termsAfter = (log: RaftLog, after: LogIndex): readonly Term[] =>
   expandEntryTerms(logs.entriesAfter(log, after), after);
 
-test("a run-length encoded log has the same terms as a list", (context) => {
+test("a run-length encoded log has the same terms as a list", async (context) => {
   const property = fc.property(listLogs, fc.nat({ max: 14 }), (list, index) => {
     const log = logOf(list);
     const expected = index < list.base ? 0 : (list.terms[index - list.base] ?? 0);
@@ -49,10 +49,10 @@ test("a run-length encoded log has the same terms as a list", (context) => {
     const from = Math.max(index, list.base);
     expect(termsAfter(log, asLogIndex(from))).toStrictEqual(list.terms.slice(from - list.base + 1));
   });
-  fc.assert(property, createSeededFastCheckOptions(context, 100));
+  await fc.assert(property, createSeededFastCheckOptions(context, 100));
 });
 
-test("truncating and appending give the same results as on a list", (context) => {
+test("truncating and appending give the same results as on a list", async (context) => {
   const [keptCounts, addedCounts] = [fc.nat({ max: 9 }), fc.nat({ max: 3 })];
   const property = fc.property(listLogs, keptCounts, addedCounts, (list, kept, addedCount) => {
     const log = logOf(list);
@@ -65,10 +65,10 @@ test("truncating and appending give the same results as on a list", (context) =>
     expect(appended).toStrictEqual(logOf({ ...list, terms: [...terms, ...added] }));
     expect(appended.runs).toHaveLength(new Set([...terms, ...added].slice(1)).size);
   });
-  fc.assert(property, createSeededFastCheckOptions(context, 100));
+  await fc.assert(property, createSeededFastCheckOptions(context, 100));
 });
 
-test("findFirstConflictIndex finds the first entry with a different term", (context) => {
+test("findFirstConflictIndex finds the first entry with a different term", async (context) => {
   const property = fc.property(listLogs, listLogs, (existing, offered) => {
     const log = logOf(existing);
     const after = asLogIndex(existing.base);
@@ -78,7 +78,7 @@ test("findFirstConflictIndex finds the first entry with a different term", (cont
       expected < 0 ? null : asLogIndex(after + expected + 1),
     );
   });
-  fc.assert(property, createSeededFastCheckOptions(context, 100));
+  await fc.assert(property, createSeededFastCheckOptions(context, 100));
 });
 
 test("limitToFirstLogEntry returns the first entry of a list of runs, and lastIndexOfEntries returns the last index", () => {

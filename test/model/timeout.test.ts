@@ -3,7 +3,7 @@
  * behavior as choosing it at every timer reset (an eager draw).
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 
 import { nodeStateKey } from "#model/cluster/keys/state-keys.ts";
@@ -78,40 +78,43 @@ const withoutTimeout = (node: NodeState): NodeState => ({
   timeoutOpen: false,
 });
 
-slowTest("a lazily drawn timeout produces the same steps as an eagerly drawn one", (context) => {
-  const property = fc.property(arbitraryEvents, fc.constantFrom(...variants), (events, rules) => {
-    const persistent = {
-      term: asTerm(1),
-      vote: noNode,
-      commit: asLogIndex(0),
-      log: { base: { term: asTerm(0), last: asLogIndex(0) }, runs: [] },
-    };
-    let drawn = createNode(asNodeId(1), persistent, rules, 4);
-    let open = createNode(asNodeId(1), persistent, rules, "open");
-    for (const [kind, draw] of events) {
-      const fires = drawn.role !== "leader" && drawn.electionElapsed + 1 >= drawn.timeout;
-      const draws = [draw, draw, draw, draw];
-      const eagerStep: RaftStepResult = stepNode(
-        drawn,
-        createInput(kind, drawn, draws, false),
-        rules,
-      );
-      const lazyStep: RaftStepResult = stepNode(
-        open,
-        createInput(kind, open, "open", fires),
-        rules,
-      );
-      [drawn, open] = [eagerStep.node, lazyStep.node];
-      expect(nodeStateKey(withoutTimeout(open))).toBe(nodeStateKey(withoutTimeout(drawn)));
-      expect(lazyStep.sent).toStrictEqual(eagerStep.sent);
-      expect(lazyStep.drawn).toBe(0);
-      if (drawn.role === "leader") expect(open.timeout).toBe(rules.electionTick);
-      else if (open.timeoutOpen) expect(open.timeout).toBeLessThanOrEqual(drawn.timeout);
-      else expect(open.timeout).toBe(drawn.timeout);
-    }
-  });
-  fc.assert(property, createSeededFastCheckOptions(context, 500));
-});
+slowTest(
+  "a lazily drawn timeout produces the same steps as an eagerly drawn one",
+  async (context) => {
+    const property = fc.property(arbitraryEvents, fc.constantFrom(...variants), (events, rules) => {
+      const persistent = {
+        term: asTerm(1),
+        vote: noNode,
+        commit: asLogIndex(0),
+        log: { base: { term: asTerm(0), last: asLogIndex(0) }, runs: [] },
+      };
+      let drawn = createNode(asNodeId(1), persistent, rules, 4);
+      let open = createNode(asNodeId(1), persistent, rules, "open");
+      for (const [kind, draw] of events) {
+        const fires = drawn.role !== "leader" && drawn.electionElapsed + 1 >= drawn.timeout;
+        const draws = [draw, draw, draw, draw];
+        const eagerStep: RaftStepResult = stepNode(
+          drawn,
+          createInput(kind, drawn, draws, false),
+          rules,
+        );
+        const lazyStep: RaftStepResult = stepNode(
+          open,
+          createInput(kind, open, "open", fires),
+          rules,
+        );
+        [drawn, open] = [eagerStep.node, lazyStep.node];
+        expect(nodeStateKey(withoutTimeout(open))).toBe(nodeStateKey(withoutTimeout(drawn)));
+        expect(lazyStep.sent).toStrictEqual(eagerStep.sent);
+        expect(lazyStep.drawn).toBe(0);
+        if (drawn.role === "leader") expect(open.timeout).toBe(rules.electionTick);
+        else if (open.timeoutOpen) expect(open.timeout).toBeLessThanOrEqual(drawn.timeout);
+        else expect(open.timeout).toBe(drawn.timeout);
+      }
+    });
+    await fc.assert(property, createSeededFastCheckOptions(context, 500));
+  },
+);
 
 test("a lazily drawn timeout is fixed once only the maximum value remains", () => {
   const rules: RaftRules = { ...etcd3_1_4RaftRules, ...settings };

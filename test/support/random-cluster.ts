@@ -4,7 +4,7 @@
  */
 
 import { range, uniq } from "es-toolkit";
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import type { ScenarioFile } from "#traces/format/input-files.ts";
 

@@ -3,7 +3,7 @@
  * state space small and lets fast-check shrink a failure to the fields that matter.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import type { TestContext } from "vitest";
 
 import { toVariant, type ModelConfig } from "#checker/library/arguments.ts";
@@ -279,10 +279,11 @@ export async function assertForRandomSetups(
   assertion: (setup: ModelSetup, choices: readonly number[]) => Promise<void>,
 ): Promise<void> {
   const choices = fc.array(fc.nat(), { minLength: 30, maxLength: 30 });
-  await fc.assert(fc.asyncProperty(arbitraryModelSetup, choices, assertion), {
+  await fc.assert(fc.property(arbitraryModelSetup, choices, assertion), {
     ...createSeededFastCheckOptions(context, numRuns),
     endOnFailure: true,
-    includeErrorInReport: true,
+    noDefaultPlugins: true,
+    plugins: [fc.defaultReporter({ includeErrorInReport: true })],
   });
 }
 
@@ -305,7 +306,7 @@ export async function runComparisonOnGeneratedInputs<Input>(
   );
   let cases = 0;
   let results = 0;
-  const property = fc.asyncProperty(inputs, async (input) => {
+  const property = fc.property(inputs, async (input) => {
     const compared = await compare(input);
     cases += 1;
     results += compared;
@@ -313,7 +314,12 @@ export async function runComparisonOnGeneratedInputs<Input>(
   });
   // Each shrinking attempt costs several searches, so shrinking runs only if QUORATE_SHRINK is set.
   const endOnFailure = process.env["QUORATE_SHRINK"] === undefined;
-  await fc.assert(property, { ...options, endOnFailure, includeErrorInReport: true });
+  await fc.assert(property, {
+    ...options,
+    endOnFailure,
+    noDefaultPlugins: true,
+    plugins: [fc.defaultReporter({ includeErrorInReport: true })],
+  });
   void context.annotate(
     `${options.numRuns} of ${cases} cases conclusive, ${results} results compared`,
   );

@@ -7,11 +7,11 @@ import { bytesPerMib } from "./input-limits.ts";
 
 /**
  * Returns how many bytes of lasting data fit in this thread's heap. V8's own limit also counts the young
- * generation, which Node does not report: it is 48 MiB on Node.js 20, and up to 192 MiB on later releases.
+ * generation, which Node does not report: it is 96 MiB with the default heap.
  * That difference matters only in a small heap, whose size the user has then stated.
  */
 export function readHeapCapacity(): number {
-  const youngBytes = (resourceLimits.maxYoungGenerationSizeMb ?? 48) * bytesPerMib;
+  const youngBytes = (resourceLimits.maxYoungGenerationSizeMb ?? 96) * bytesPerMib;
   return Math.min(getHeapStatistics().heap_size_limit - youngBytes, readStatedHeapBytes());
 }
 

@@ -8,7 +8,6 @@ import type { Observation, RecoveryRecord, Run } from "#checker/adapters/run/run
 import type { Step } from "#checker/adapters/run/schedule.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
 import { formatValueForError } from "#traces/util/format-value.ts";
-import { groupToMap } from "#traces/util/group.ts";
 import type { Outcome, RunRecord, SavedRecovery, SavedState, SavedStep } from "./saved-run.ts";
 
 /** A cluster that is stuck takes thousands of steps, which soon repeat. */
@@ -16,7 +15,7 @@ const maxRecoverySteps = { stuck: 300, finished: 3000 };
 
 export function recordRun(run: Run): RunRecord {
   const { setup, steps, recovery } = run.schedule;
-  const observations = groupToMap(run.observations, ({ step }) => step);
+  const observations = Map.groupBy(run.observations, ({ step }) => step);
   const recordSteps = (part: readonly Step[]): SavedStep[] =>
     part.map((step) => recordStep(step, observations.get(step.id) ?? [], run));
 
@@ -49,7 +48,7 @@ const noteOf = ({ note }: Message): string | undefined => (note ? toPlainLine(no
 /** Merges the answers that each member gave within one step. */
 function listOutcomes(observations: readonly Observation[]): Outcome[] {
   return Array.from(
-    groupToMap(observations, ({ member }) => member),
+    Map.groupBy(observations, ({ member }) => member),
     ([member, own]) => {
       const { after } = own.at(-1)!;
       const sent = own.flatMap((each) => each.sent);

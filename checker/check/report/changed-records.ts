@@ -16,7 +16,6 @@ import { listScenarioMembers, type MemberSpec } from "#model/cluster/scenarios/s
 import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
 import type { PeerProgress } from "#model/raft/node.ts";
 import { formatList } from "#traces/util/format.ts";
-import { groupToMap } from "#traces/util/group.ts";
 
 /** Returns a note for each kind of change, with the members that it concerns. */
 export function describeChangedRecords({ variant, options }: Question): string[] {
@@ -35,7 +34,7 @@ export function describeChangedRecords({ variant, options }: Question): string[]
       const text = describeChange(old, createInitialProgress(node, after[i]!, after[l]!));
       return text === null ? [] : { name, text };
     });
-    return [...groupToMap(changes, ({ text }) => text)].map(([text, alike]) => {
+    return [...Map.groupBy(changes, ({ text }) => text)].map(([text, alike]) => {
       const names = formatList(alike.map(({ name }) => name));
       return `--set also changed what the leader ${leader.name} remembers of ${names}. ${text}`;
     });

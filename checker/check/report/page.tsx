@@ -10,7 +10,6 @@ import type { StateSpace } from "#checker/core/findings/state-space.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { Prose } from "#traces/render/html/page-helpers.tsx";
 import { renderDocument } from "#traces/render/html/page.tsx";
-import { groupToMap } from "#traces/util/group.ts";
 import { stateHeadline, stateRowAnswer } from "./answer.ts";
 import { describeExtent, describeFigures, findComparison } from "./comparison.ts";
 import { describeDifferences } from "./differences.ts";
@@ -188,7 +187,7 @@ function Differences({ row, pages }: { readonly row: Row; readonly pages: Pages 
   const { comparison, trace, bounds } = findComparison(row) ?? {};
   if (comparison === undefined || comparison.differences.length === 0) return null;
   const ranked = partition(comparison.differences, ({ direction }) => direction === "worse").flat();
-  const byCase = groupToMap(
+  const byCase = Map.groupBy(
     ranked,
     ({ description, members }) => `If ${description} (${members} members)`,
   );

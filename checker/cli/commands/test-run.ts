@@ -1,5 +1,6 @@
 /** Runs `quorate test`: searches, saves each failure at once, and then writes the report and the screen. */
 
+import { availableParallelism } from "node:os";
 import { join } from "node:path";
 
 import { attempt } from "es-toolkit";
@@ -16,7 +17,6 @@ import type { TestReport } from "#checker/adapters/report/schema.ts";
 import { removableNames } from "#checker/adapters/search/profile.ts";
 import { searchAdapter, type SearchOptions } from "#checker/adapters/search/search.ts";
 import { exitCodes } from "#checker/cli/exit-codes.ts";
-import { countCores } from "#checker/check/executors/cores.ts";
 import { runInterruptibly } from "#checker/cli/interrupt.ts";
 import { formatTestScreen } from "#checker/cli/output/test-screen.ts";
 import { LimitReachedError } from "#checker/core/explore/limits.ts";
@@ -111,7 +111,7 @@ function readSearchFlags({
     maxRounds,
     members: members?.map(parseSize),
     without: parseNames("--without", "move", without, removableNames),
-    jobs: jobs ?? Math.min(countCores(), maxDefaultJobs),
+    jobs: jobs ?? Math.min(availableParallelism(), maxDefaultJobs),
     stopsAtFirst: first === true,
   };
 }

@@ -32,7 +32,6 @@ import {
 } from "#checker/jepsen/render/linearizability.ts";
 import { formatCountWithNoun, formatList, wrapText } from "#traces/util/format.ts";
 import { hideLocalPaths } from "#traces/util/files.ts";
-import { groupToMap } from "#traces/util/group.ts";
 import { startLimits } from "#checker/check/executors/default-limits.ts";
 import { checkLinearizability } from "#checker/jepsen/linearizability.ts";
 import { HistoryTooLargeError } from "#checker/jepsen/memory-guard.ts";
@@ -155,7 +154,7 @@ function formatTextEnding(run: HistoryRun): string[] {
 
 /** Returns notes that name the files that were not checked. */
 export function listSkipNotes(files: readonly ClassifiedFile[]): string[] {
-  const byReason = groupToMap(files, ({ isCopy }) =>
+  const byReason = Map.groupBy(files, ({ isCopy }) =>
     isCopy ? "in which Jepsen repeats a history" : "without Raft lines or a Jepsen history",
   );
   return [...byReason].map(([reason, group]) => {

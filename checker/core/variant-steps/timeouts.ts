@@ -22,7 +22,6 @@ import {
 import type { NodeState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import { copyNode, copyWith, withTimeout } from "#model/raft/update.ts";
-import { groupToMap } from "#traces/util/group.ts";
 import { stepResultKey } from "./step-call.ts";
 
 interface StepCallWithProbability extends StepFunctionCall {
@@ -72,7 +71,7 @@ export function groupStepResultsIgnoringTimeout(
   calls: readonly StepCallWithProbability[],
 ): (readonly StepCallWithProbability[])[] {
   if (calls.length === 1) return [calls];
-  const groups = groupToMap(calls, ({ result }) =>
+  const groups = Map.groupBy(calls, ({ result }) =>
     stepResultKey(withNode(result, withTimeout(result.node, 0))),
   );
   return [...groups.values()];

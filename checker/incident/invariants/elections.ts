@@ -10,7 +10,6 @@ import { uniqBy } from "es-toolkit";
 
 import { isLeaderMessageType } from "#traces/format/election-events.ts";
 import type { RaftLogLine } from "#traces/logs/history/history.ts";
-import { groupToMap } from "#traces/util/group.ts";
 import {
   isFirstHand,
   subjectAndTermOf,
@@ -54,7 +53,7 @@ function findConflicts<Fact extends TermFact>(
   valueOf: (fact: Fact) => string,
 ): (readonly [Fact, Fact])[] {
   const sorted = facts.toSorted((a, b) => Number(isFirstHand(b)) - Number(isFirstHand(a)));
-  return [...groupToMap(sorted, groupOf).values()].flatMap(([first, ...others]) =>
+  return [...Map.groupBy(sorted, groupOf).values()].flatMap(([first, ...others]) =>
     others
       .filter((fact) => valueOf(fact) !== valueOf(first!))
       .map((fact) => [first!, fact] as const),
@@ -67,7 +66,7 @@ export function findUnsentVotes(
   { votes }: LoggedFacts,
   nameOf: NameOf,
 ): LogViolation[] {
-  const byMember = groupToMap(lines, ({ member }) => member.id);
+  const byMember = Map.groupBy(lines, ({ member }) => member.id);
   const confirmed = new Set(votes.filter(isFirstHand).map(subjectAndTermOf));
   const unconfirmed = votes.filter((vote) => !confirmed.has(subjectAndTermOf(vote)));
 
@@ -115,8 +114,8 @@ export function findUnsentRejections(
   { leaders }: LoggedFacts,
   nameOf: NameOf,
 ): LogViolation[] {
-  const leadersByTerm = groupToMap(leaders, ({ term }) => term);
-  const answers = groupToMap(lines, ({ line: { parsed } }) => {
+  const leadersByTerm = Map.groupBy(leaders, ({ term }) => term);
+  const answers = Map.groupBy(lines, ({ line: { parsed } }) => {
     if (parsed.kind !== "castVote" && parsed.kind !== "rejectedVote") return null;
     const { type, node: voter, from: candidate, term } = parsed.fields;
     return type === "MsgVote" ? `${voter} ${candidate} ${term}` : null;

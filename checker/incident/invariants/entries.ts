@@ -11,7 +11,6 @@
 
 import { sortBy, uniqBy } from "es-toolkit";
 
-import { groupToMap } from "#traces/util/group.ts";
 import {
   isFirstHand,
   subjectAndTermOf,
@@ -30,7 +29,7 @@ interface ElectedLog {
 
 /** Returns the elections whose request is in the logs, by term. */
 function mapElectedLogs({ leaders, requests }: LoggedFacts): Map<number, ElectedLog> {
-  const requestsByCandidate = groupToMap(requests, subjectAndTermOf);
+  const requestsByCandidate = Map.groupBy(requests, subjectAndTermOf);
   const elected = new Map<number, ElectedLog>();
   for (const leader of leaders) {
     const request = requestsByCandidate.get(subjectAndTermOf(leader))?.[0];

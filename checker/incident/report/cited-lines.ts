@@ -13,7 +13,6 @@ import { identifyLocation, type LogHistory } from "#traces/logs/history/history.
 import { formatTimeOfDay } from "#traces/logs/history/timestamps.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
 import { hideLocalPaths } from "#traces/util/files.ts";
-import { groupToMap } from "#traces/util/group.ts";
 
 type CitedLine = Statement["lines"][number];
 type LineFormatter = (cited: CitedLine) => string;
@@ -28,7 +27,7 @@ export function createLineFormatter(history: LogHistory): LineFormatter {
   const entries = history.members.flatMap(({ name, raft, server }) =>
     [...raft, ...server].map((entry) => ({ name, entry })),
   );
-  const byLocation = groupToMap(entries, ({ entry }) => identifyLocation(entry.location));
+  const byLocation = Map.groupBy(entries, ({ entry }) => identifyLocation(entry.location));
 
   return (cited) => {
     const { file, line, text } = cited;

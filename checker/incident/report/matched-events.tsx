@@ -11,7 +11,6 @@ import { abridgeLine } from "#traces/render/html/step-list.tsx";
 import type { NumberedEvent } from "#traces/render/table/rows.ts";
 import type { ExecutionTimeline, TimelineStep } from "#traces/render/timeline.ts";
 import { formatCountWithNoun } from "#traces/util/format.ts";
-import { groupToMap } from "#traces/util/group.ts";
 import { Cited, TableHead } from "./parts.tsx";
 import { traceNames } from "./traces.ts";
 
@@ -93,6 +92,6 @@ function listMatchedLines({ member, lines }: TimelineStep): MatchedLine[] {
 /** Selects one line of each member: its rejection of a candidate, or else its first. */
 function selectQuotes(lines: readonly MatchedLine[]): MatchedLine[] {
   const isRejection = ({ text }: MatchedLine) => parseRaftLine(text)?.kind === "rejectedVote";
-  const byMember = groupToMap(lines, ({ member }) => member);
+  const byMember = Map.groupBy(lines, ({ member }) => member);
   return [...byMember.values()].map((own) => own.find(isRejection) ?? own[0]!);
 }

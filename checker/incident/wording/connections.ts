@@ -19,7 +19,6 @@ import type { Logs } from "#checker/incident/explain/logs.ts";
 import type { Statement } from "#checker/incident/schema.ts";
 import { memoizeByObject } from "#model/memoize.ts";
 import { formatList } from "#traces/util/format.ts";
-import { groupToMap } from "#traces/util/group.ts";
 import { citeFacts, formatAtTimes, formatMembers } from "./statement.ts";
 
 export type Report = FactOf<"disconnected">;
@@ -40,15 +39,15 @@ export function isAboutExit(report: Report, logs: Logs): boolean {
 
 /** A connection to a member shows that it runs again, even if its next log is missing. */
 const listStartsAndExits = memoizeByObject(({ facts }: Logs) =>
-  groupToMap(selectFacts(facts, "started", "connected", "stopped", "exited", "failed"), (fact) =>
+  Map.groupBy(selectFacts(facts, "started", "connected", "stopped", "exited", "failed"), (fact) =>
     fact.kind === "connected" ? fact.peer : fact.member,
   ),
 );
 
 /** A sentence names several reporters and peers only if each of them has reported that of each. */
 export function describeReports(reports: readonly Report[]): Statement[] {
-  const byPeer = groupToMap(reports, (report) => `${classifyReport(report)} ${report.peer}`);
-  const alike = groupToMap(
+  const byPeer = Map.groupBy(reports, (report) => `${classifyReport(report)} ${report.peer}`);
+  const alike = Map.groupBy(
     [...byPeer.values()],
     (own) => `${classifyReport(own[0]!)} ${formatMembers(own)}`,
   );

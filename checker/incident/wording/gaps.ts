@@ -19,7 +19,6 @@ import {
   midStepKinds,
 } from "#traces/logs/history/missing-lines.ts";
 import { formatList } from "#traces/util/format.ts";
-import { groupToMap } from "#traces/util/group.ts";
 import { citeFacts, citeLines, formatMembers } from "./statement.ts";
 import { readAddedMember } from "./unexplained.ts";
 
@@ -210,7 +209,7 @@ const showsOnlyFailedStarts = ({ members }: LogHistory): boolean =>
 
 function hasOnlyFailedToStart({ raft, server, processes }: MemberHistory): boolean {
   if (raft.length > 0) return false;
-  return [...groupToMap(server, ({ process }) => process)].every(([process, lines]) => {
+  return [...Map.groupBy(server, ({ process }) => process)].every(([process, lines]) => {
     const { begins, end } = processes[process]!;
     const runMs = (lines.at(-1)!.timestamp?.ms ?? Infinity) - (lines[0]!.timestamp?.ms ?? 0);
     return begins && end === "panic" && runMs <= maxFailedStartMs;

@@ -15,7 +15,6 @@ import type { LogViolation } from "#checker/incident/invariants/violations.ts";
 import type { Statement } from "#checker/incident/schema.ts";
 import type { LogHistory, LogLine, MemberHistory } from "#traces/logs/history/history.ts";
 import { describeReset } from "#traces/logs/parse/reset.ts";
-import { groupToMap } from "#traces/util/group.ts";
 import { citeLines } from "./statement.ts";
 
 export const recoveryGuideLink = {
@@ -40,7 +39,7 @@ const problemVerbs = { exit: "exited", warning: "warned" };
 
 function quoteProblems({ sources }: LogHistory): Statement[] {
   const problems = sources.flatMap((source) => source.problems);
-  const byText = groupToMap(problems, ({ kind, text }) => `etcd ${problemVerbs[kind]}: "${text}"`);
+  const byText = Map.groupBy(problems, ({ kind, text }) => `etcd ${problemVerbs[kind]}: "${text}"`);
   return [...byText].map(([text, lines]) => citeLines(text, lines));
 }
 

@@ -26,7 +26,6 @@ import {
 import { formatTimeOfDay } from "#traces/logs/history/timestamps.ts";
 import { shortenMessage } from "#traces/logs/parse/server-warnings.ts";
 import { formatDuration, formatTimesOccurred } from "#traces/util/format.ts";
-import { groupToMap } from "#traces/util/group.ts";
 import { describeStalls, listReportsAround } from "./circumstances.ts";
 import { describeReports, isAboutExit, type Report } from "./connections.ts";
 import {
@@ -136,7 +135,7 @@ function precedesLogOfPeer({ peer, timeMs }: Report, endMs: number, logs: Logs):
 
 /** A link that flaps is lost thousands of times. */
 function selectFirstAndLast(losses: readonly Loss[]): Loss[] {
-  const byLink = groupToMap(losses, ({ reports: [{ member, peer }] }) => `${member} ${peer}`);
+  const byLink = Map.groupBy(losses, ({ reports: [{ member, peer }] }) => `${member} ${peer}`);
   const selected = [...byLink.values()].flatMap((own) =>
     uniqBy([own[0]!, own.at(-1)!], ({ reports }) => formatTime(reports[0])),
   );

@@ -81,7 +81,7 @@ function bundle(path: string, urlLiteral: string) {
     sourcemap: "inline",
     format: "cjs",
     platform: "node",
-    target: "node20",
+    target: "node26",
     external: ["quorate"],
     // A module may import immer without installing it.
     nodePaths: createRequire(import.meta.url).resolve.paths("immer") ?? [],

@@ -29,7 +29,7 @@ export class MappedScript {
   /** Lists the bundled files, each with its text. */
   listSources(): { source: string; text: string }[] {
     const { sources, sourcesContent } = this.#payload;
-    return sources.map((source, i) => ({ source, text: sourcesContent[i] ?? "" }));
+    return sources.map((source, i) => ({ source: source ?? "", text: sourcesContent[i] ?? "" }));
   }
 
   /** Returns the line on which a node begins, or null if it comes from esbuild or an npm package. */

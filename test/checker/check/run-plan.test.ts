@@ -2,7 +2,7 @@
 
 import { setImmediate } from "node:timers/promises";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 
 import { policies } from "#checker/check/policy.ts";
@@ -145,7 +145,7 @@ test("the results do not depend on the order in which tasks finish", async (cont
       fc.constantFrom(stable, "NoPanic"),
     )
     .map((fields) => define(...fields));
-  const property = fc.asyncProperty(fc.array(anyTask), fc.scheduler(), async (tasks, scheduler) => {
+  const property = fc.property(fc.array(anyTask), fc.scheduler(), async (tasks, scheduler) => {
     const execute: Executor = async (task, signal) => {
       await scheduler.schedule(Promise.resolve());
       return signal.aborted ? [] : await answer(task);

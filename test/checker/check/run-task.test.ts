@@ -17,7 +17,13 @@ import { invariantSearch } from "#checker/core/exhaustive/invariants/invariant-s
 import * as askedSettings from "#checker/core/exhaustive/traces/asked-settings.ts";
 import { LimitReachedError, Limits } from "#checker/core/explore/limits.ts";
 import type { Finding } from "#checker/core/findings/finding.ts";
-import { ProofFailure, type Method, type MethodOutcome } from "#checker/core/findings/method.ts";
+import {
+  ProofFailure,
+  type Announce,
+  type Method,
+  type MethodOutcome,
+  type Problem,
+} from "#checker/core/findings/method.ts";
 import { safetyProperties } from "#checker/core/properties/properties.ts";
 import { UnsupportedModuleError } from "#checker/core/variant-steps/step-call.ts";
 import { loadProperties } from "#checker/options/property-files.ts";
@@ -40,7 +46,7 @@ import { UsageError } from "#traces/util/usage-error.ts";
 
 const [rounds, write, stable] = ["ElectionRounds", "EventuallyCommitted", "EventuallyStableLeader"];
 
-type Fake = (...args: Required<Parameters<Method["run"]>>) => Partial<MethodOutcome>;
+type Fake = (problem: Problem, limits: Limits, announce: Announce) => Partial<MethodOutcome>;
 const finds =
   (...findings: Finding[]): Fake =>
   () => ({ findings });

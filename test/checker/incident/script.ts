@@ -3,7 +3,6 @@
 import { sortBy } from "es-toolkit";
 
 import { formatCapnslogLines } from "#test/traces/logs/parse/fixtures.ts";
-import { groupToMap } from "#traces/util/group.ts";
 
 export type Step = readonly [seconds: number, member: string, lines: readonly string[]];
 
@@ -12,7 +11,7 @@ const idOf = (member: string): string => member.repeat(16);
 
 /** In the lines, `$a` stands for the ID of a, and `$` for that of their writer. */
 export function writeLogs(...steps: readonly Step[]) {
-  const byMember = groupToMap(sortBy(steps, [([seconds]) => seconds]), ([, member]) => member);
+  const byMember = Map.groupBy(sortBy(steps, [([seconds]) => seconds]), ([, member]) => member);
   return [...byMember].map(([member, own]) => {
     const lines = own.flatMap(([seconds, , texts]) =>
       texts.map((text) => [seconds, text] as const),

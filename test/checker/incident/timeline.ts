@@ -8,7 +8,6 @@ import { findAbsences } from "#checker/incident/explain/absences.ts";
 import { selectFacts, type Fact } from "#checker/incident/explain/facts.ts";
 import type { Logs } from "#checker/incident/explain/logs.ts";
 import { findOutages, type ExplainedOutage } from "#checker/incident/explain/outages.ts";
-import { groupToMap } from "#traces/util/group.ts";
 
 const readCampaign = (term: string, by = "timeout") => ({ term: Number(term), by });
 const readTerm = (term: string) => ({ term: Number(term) });
@@ -58,7 +57,7 @@ export function parseTimeline(timeline: string): Logs {
   const all = facts.map(({ source }) => source);
   return {
     history: { members: voters.map(createMember), absent: [], unattributed: [], reset: null },
-    order: { all, byMember: groupToMap(all, ({ member }) => member.id) },
+    order: { all, byMember: Map.groupBy(all, ({ member }) => member.id) },
     facts,
     listFacts: (kind: Fact["kind"]) => selectFacts(facts, kind),
     listFactsOf: (name: string) => facts.filter(({ member }) => member === name),

@@ -1,6 +1,6 @@
 /** Tests that the shortcut for familiar events never reads anything else than the general reader. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 
 import { ValueReader, type EdnValue } from "#checker/jepsen/edn.ts";
@@ -29,31 +29,34 @@ const anyText = fc.letrec<{ value: string }>((tie) => ({
   ),
 })).value;
 
-test.for(["EDN", "JSON"] as const)("%s: agrees with the general reader", (notation, context) => {
-  const memory = new MemoryGuard("h");
-  const readFields = (reader: ValueReader) => reader.read() as Map<string, EdnValue>;
-  const example = readFields(new ValueReader(formats[notation]("1", "1"), notation, memory));
-  const counts = { read: 0, declined: 0 };
+test.for(["EDN", "JSON"] as const)(
+  "%s: agrees with the general reader",
+  async (notation, context) => {
+    const memory = new MemoryGuard("h");
+    const readFields = (reader: ValueReader) => reader.read() as Map<string, EdnValue>;
+    const example = readFields(new ValueReader(formats[notation]("1", "1"), notation, memory));
+    const counts = { read: 0, declined: 0 };
 
-  const property = fc.property(anyText, anyText, (value, key) => {
-    const text = formats[notation](value, key);
-    const shapes = new EventShapes(text, notation, memory);
-    shapes.learn(example);
-    const reader = new ValueReader(text, notation, memory);
-    const event = shapes.tryRead(reader);
-    counts[event === null ? "declined" : "read"] += 1;
-    if (event === null) {
-      expect(reader.position).toBe(0);
-      return;
-    }
+    const property = fc.property(anyText, anyText, (value, key) => {
+      const text = formats[notation](value, key);
+      const shapes = new EventShapes(text, notation, memory);
+      shapes.learn(example);
+      const reader = new ValueReader(text, notation, memory);
+      const event = shapes.tryRead(reader);
+      counts[event === null ? "declined" : "read"] += 1;
+      if (event === null) {
+        expect(reader.position).toBe(0);
+        return;
+      }
 
-    const general = new ValueReader(text, notation, memory);
-    const fields = readFields(general);
-    const expected = selectFields((name) => fields.get(`:${name}`) ?? fields.get(`"${name}"`));
-    expect(event).toStrictEqual({ line: 1, ...expected });
-    expect(reader.position).toBe(general.position);
-    expect(general.isWellFormedFrom(0)).toBe(true);
-  });
-  fc.assert(property, createSeededFastCheckOptions(context, runs));
-  expect(Math.min(counts.read, counts.declined)).toBeGreaterThan(runs / 20);
-});
+      const general = new ValueReader(text, notation, memory);
+      const fields = readFields(general);
+      const expected = selectFields((name) => fields.get(`:${name}`) ?? fields.get(`"${name}"`));
+      expect(event).toStrictEqual({ line: 1, ...expected });
+      expect(reader.position).toBe(general.position);
+      expect(general.isWellFormedFrom(0)).toBe(true);
+    });
+    await fc.assert(property, createSeededFastCheckOptions(context, runs));
+    expect(Math.min(counts.read, counts.declined)).toBeGreaterThan(runs / 20);
+  },
+);

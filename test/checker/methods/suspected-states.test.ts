@@ -3,6 +3,7 @@
 import { expect } from "vitest";
 
 import { saveDirectory, selectTrace } from "#checker/check/report/files.ts";
+import type { Result } from "#checker/check/result.ts";
 import { verifyTrace } from "#checker/library/replay/verify.ts";
 import { checkPart, formatScreen } from "#test/checker/variants/designs.support.ts";
 import { findCase } from "#test/support/corpus.ts";
@@ -28,7 +29,7 @@ extendedTest("a suspicion shows a short execution that claims nothing", async (c
 
   const copy = structuredClone(trace);
   const { cause, ...culprit } = outcome.culprit!;
-  const lucky = { ...culprit, verdict: "none found" as const, notes: ["lucky"], trace: copy };
+  const lucky = { ...culprit, verdict: "none found", notes: ["lucky"], trace: copy } as Result;
   const withLucky = { ...outcome, results: [...outcome.results, lucky] };
   expect(formatScreen(withLucky)).toContain("Note: apart from the suspected run, lucky.");
 

@@ -117,12 +117,12 @@ const selectTags = (library: Sources): string =>
 /** Returns the output of a command of Go, or throws a `UsageError` that begins with `failure`. */
 export function runGo(failure: string, args: readonly string[], cwd = driverDirectory): string {
   const found = spawnSync("go", ["env", "GOVERSION"], { cwd: driverDirectory, encoding: "utf8" });
-  if (!(Number(/go1\.(\d+)/.exec(found.stdout)?.[1]) >= 26)) {
+  if (!(Number(/go1\.(\d+)/.exec(found.stdout)?.[1]) >= 27)) {
     const problem = found.error
       ? '"go" is not on the PATH'
       : `found ${found.stdout || found.stderr}`;
     throw new UsageError(
-      `the driver needs Go 1.26 or later (https://go.dev/dl), but ${problem.trim()}.`,
+      `the driver needs Go 1.27 or later (https://go.dev/dl), but ${problem.trim()}.`,
     );
   }
   return run(failure, ["go", ...args], cwd);

@@ -4,7 +4,7 @@
  * from its state (see partial-order.ts).
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 
 import { computeSuccessors } from "#model/system/successors.ts";
@@ -148,7 +148,7 @@ function checkRandomWalk(setup: ModelSetup, choices: readonly number[]): number 
 
 const runs = selectBySuite({ fast: 5, slow: 100, extended: 250 });
 
-test("an ample delivery commutes with every other step", (context) => {
+test("an ample delivery commutes with every other step", async (context) => {
   const budget = fc.nat(2);
   const budgets = fc.record({
     crashes: budget,
@@ -159,7 +159,7 @@ test("an ample delivery commutes with every other step", (context) => {
   const faults = fc.record({ loss: budget, dup: budget });
   const choices = fc.array(fc.nat(), { minLength: 40, maxLength: 120, size: "max" });
   let compared = 0;
-  fc.assert(
+  await fc.assert(
     fc.property(
       arbitraryModelSetup,
       budgets,

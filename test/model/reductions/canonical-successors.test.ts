@@ -3,7 +3,7 @@
  * offset.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 
 import { canonicalizeState, computeSuccessors } from "#model/system/successors.ts";
@@ -126,8 +126,8 @@ const choices = fc.array(fc.nat(), {
   size: "max",
 });
 
-test("a state and its canonical form have the same canonical successors", (context) => {
-  fc.assert(
+test("a state and its canonical form have the same canonical successors", async (context) => {
+  await fc.assert(
     fc.property(arbitraryLongSetup, choices, (setup, walkChoices) =>
       walk(setup, walkChoices, assertCommutes),
     ),
@@ -135,8 +135,8 @@ test("a state and its canonical form have the same canonical successors", (conte
   );
 });
 
-test("a walk that starts at a different term has the same canonical forms", (context) => {
-  fc.assert(
+test("a walk that starts at a different term has the same canonical forms", async (context) => {
+  await fc.assert(
     fc.property(
       arbitraryLongSetup,
       fc.integer({ min: 2, max: 300 }),

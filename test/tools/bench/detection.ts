@@ -15,7 +15,6 @@ import { groupBy, isEqual, Mutex, sortBy, sumBy } from "es-toolkit";
 import { decideAnswer, findCulprit } from "#checker/check/decide-answer.ts";
 import { afterEnd } from "#checker/check/decide-verdict.ts";
 import { ThreadPool } from "#checker/check/executors/threads.ts";
-import { tuneCompiler } from "#checker/check/executors/tune-compiler.ts";
 import { planCheck } from "#checker/check/plan.ts";
 import { createQuestion } from "#checker/check/question.ts";
 import { isViolation, sortResults, type Result } from "#checker/check/result.ts";
@@ -87,7 +86,6 @@ export async function measureDetection(
   // A thread knows only the modules that were loaded before it started.
   const loaded = broken.flatMap(load);
   process.env["QUORATE_BUILT_THREADS"] = "1";
-  tuneCompiler();
   const pool = new ThreadPool({ threads: 1 });
 
   const printRow = startTable({

@@ -187,7 +187,7 @@ async function runShard({ seed, from, cases, jobs }: Shard): Promise<void> {
     }
   }
   rmSync(root, { recursive: true });
-  process.disconnect();
+  process.disconnect?.();
 }
 
 if (values.shard !== undefined) await runShard(JSON.parse(values.shard) as Shard);

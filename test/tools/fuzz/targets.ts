@@ -6,7 +6,8 @@ import { writeFileSync } from "node:fs";
 import { join } from "node:path";
 import { gzipSync } from "node:zlib";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
+import { xoroshiro128plus } from "pure-rand/generator/xoroshiro128plus";
 
 import { createQuestion } from "#checker/check/question.ts";
 import { formatJunitReport } from "#checker/check/report/junit.ts";
@@ -77,8 +78,8 @@ const pickSeedLog = (random: SeededRandom): Buffer =>
 
 /** Generates log lines in etcd's formats, with extreme or malicious field values. */
 function generateLog(random: SeededRandom): string {
-  const [sample = []] = fc.sample(logLines, { seed: random.below(2 ** 31), numRuns: 1 });
-  return sample.join("\n");
+  const generator = new fc.Random(xoroshiro128plus(random.below(2 ** 31)));
+  return logLines.generate(generator, undefined).value.join("\n");
 }
 
 const word = fc.oneof(

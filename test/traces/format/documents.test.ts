@@ -3,7 +3,7 @@
 import { readFileSync } from "node:fs";
 import { gunzipSync } from "node:zlib";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test, type TestContext } from "vitest";
 
 import { replay } from "#checker/api.ts";
@@ -100,7 +100,7 @@ const variantFile: fc.Arbitrary<VariantFile & QuorateDocument> = fc.record({
   rules: ruleOverrides,
 });
 
-function assertRoundTrip(context: TestContext, arbitrary: fc.Arbitrary<QuorateDocument>): void {
+async function assertRoundTrip(context: TestContext, arbitrary: fc.Arbitrary<QuorateDocument>) {
   const roundTrips = fc.property(arbitrary, (document) => {
     const value: unknown = JSON.parse(JSON.stringify({ ...document, quorateVersion }));
     expect(parseByFormat(document.format, serializeQuorateDocument(document))).toStrictEqual({
@@ -108,11 +108,11 @@ function assertRoundTrip(context: TestContext, arbitrary: fc.Arbitrary<QuorateDo
       value,
     });
   });
-  fc.assert(roundTrips, createSeededFastCheckOptions(context, 100));
+  await fc.assert(roundTrips, createSeededFastCheckOptions(context, 100));
 }
 
-test("randomly generated documents are unchanged after serializing and parsing", (context) => {
-  for (const document of [report, variantFile]) assertRoundTrip(context, document);
+test("randomly generated documents are unchanged after serializing and parsing", async (context) => {
+  for (const document of [report, variantFile]) await assertRoundTrip(context, document);
 });
 
 test("a trace that an earlier release wrote in version 3 replays, with message IDs", () => {

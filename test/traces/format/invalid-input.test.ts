@@ -1,6 +1,6 @@
 /** Tests how the reader handles malformed and malicious JSON input. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 
 import type { Result } from "#traces/util/result.ts";
@@ -118,9 +118,9 @@ test("returns an error instead of throwing for invalid numbers and deeply nested
   for (const format of formats) errorOf(parseByFormat(format, deep));
 });
 
-test("returns a one-line error for arbitrary input", (context) => {
+test("returns a one-line error for arbitrary input", async (context) => {
   const anyText = fc.oneof(fc.string(), fc.json());
-  fc.assert(
+  await fc.assert(
     fc.property(anyText, fc.constantFrom(...formats), (text, format) => {
       const error = errorOf(parseByFormat(format, text));
       expect(error).toMatch(/^[^\n]+: [^\n]+[.?]$/);

@@ -3,7 +3,7 @@
  * small state machine in toy-machine.ts.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 
 import type { Trace } from "#traces/format/documents.ts";
@@ -84,8 +84,8 @@ test("parses and replays a recorded lasso", () => {
   expect(replayed.path.states).toHaveLength(toyLassoTrace.steps.length + 1);
 });
 
-test("parses and replays random walks", (context) => {
-  fc.assert(
+test("parses and replays random walks", async (context) => {
+  await fc.assert(
     fc.property(fc.array(fc.nat(), { maxLength: 40 }), (choices) => {
       const trace = recordToyWalk(
         walkToyMachine(choices.length, (count, position) => (choices[position] ?? 0) % count),

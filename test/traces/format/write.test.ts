@@ -4,7 +4,7 @@ import { mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync, mkdirSyn
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 
 import { serializeQuorateDocument, sanitizeFileName } from "#traces/format/write.ts";
@@ -52,9 +52,9 @@ test("a failed write throws and leaves existing files intact", () => {
   });
 });
 
-test("sanitized file names are safe and distinct", (context) => {
+test("sanitized file names are safe and distinct", async (context) => {
   expect(sanitizeFileName("etcd-3.4+prevote")).toBe("etcd-3.4+prevote");
-  fc.assert(
+  await fc.assert(
     fc.property(fc.string(), fc.string(), (a, b) => {
       expect(sanitizeFileName(a)).toMatch(/^[A-Za-z0-9+_][A-Za-z0-9.+_-]{0,68}$/);
       expect(sanitizeFileName(a) === sanitizeFileName(b)).toBe(a === b);

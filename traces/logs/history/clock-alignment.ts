@@ -13,7 +13,6 @@
 
 import { maxBy, median } from "es-toolkit";
 
-import { groupToMap } from "#traces/util/group.ts";
 import type { LogTimestamp, MemberHistory } from "./history.ts";
 
 /** A log line that describes an event that other members also log. */
@@ -124,7 +123,7 @@ function indexSharedEvents({ id, raft, server }: MemberHistory): EventsByKey {
     if (parsed.kind === "electedLeader" || parsed.kind === "changedLeader")
       events.push({ key: `leader ${parsed.fields.term}`, timestamp, isUnique: false });
   }
-  return groupToMap(events, ({ key, timestamp }) => `${timestamp.basis} ${key}`);
+  return Map.groupBy(events, ({ key, timestamp }) => `${timestamp.basis} ${key}`);
 }
 
 function* pairEvents(

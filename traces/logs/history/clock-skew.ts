@@ -14,7 +14,6 @@
 
 import { clamp, maxBy } from "es-toolkit";
 
-import { groupToMap } from "#traces/util/group.ts";
 import { estimateOffsetsFromAlignmentEvents, sharedEventToleranceMs } from "./clock-alignment.ts";
 import type { LogHistory, MemberHistory, LogTimestamp, TimestampCompleteness } from "./history.ts";
 import type { SendReceiveEdge } from "./message-edges.ts";
@@ -81,7 +80,7 @@ function findMainBasis({ raft, server }: MemberHistory): TimestampCompleteness |
   const bases = (raft.length > 0 ? raft : server).flatMap(
     ({ timestamp }) => timestamp?.basis ?? [],
   );
-  return maxBy([...groupToMap(bases, (basis) => basis)], ([, all]) => all.length)?.[0] ?? null;
+  return maxBy([...Map.groupBy(bases, (basis) => basis)], ([, all]) => all.length)?.[0] ?? null;
 }
 
 /**

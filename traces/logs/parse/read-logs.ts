@@ -22,7 +22,6 @@ import {
 import type { LogHistory, MemberAlias, MemberHistory } from "#traces/logs/history/history.ts";
 import { inferClusterSize, listMembersWithoutLog } from "#traces/logs/history/membership.ts";
 import { detectSettings } from "#traces/logs/history/settings.ts";
-import { groupToMap } from "#traces/util/group.ts";
 import { startTimeout } from "#traces/util/timeout.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { orderDayAndMonth } from "./day-and-month.ts";
@@ -98,7 +97,7 @@ function buildMembers(logs: readonly ParsedLogFile[], aliases: readonly MemberAl
   const names = assignMemberNames(memberLogs, unattributed, aliases);
   const sharedEvents = unattributed.flatMap(({ event }) => event ?? []);
 
-  const members = [...groupToMap(memberLogs, ({ id }) => id)].map(([id, own]): MemberHistory => {
+  const members = [...Map.groupBy(memberLogs, ({ id }) => id)].map(([id, own]): MemberHistory => {
     const lines = { ...splitIntoProcesses(joinRotatedLogs(own)), sharedEvents };
     return { id, name: names.get(id) ?? id, ...detectSettings(lines), ...lines };
   });

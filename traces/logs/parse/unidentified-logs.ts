@@ -10,12 +10,11 @@
 
 import { uniq } from "es-toolkit";
 
-import { groupToMap } from "#traces/util/group.ts";
 import type { MemberLogRecords } from "./record.ts";
 
 /** Returns the logs in the same order. One without an ID gets the key of those that it continues or precedes. */
 export function joinUnidentifiedLogs(logs: readonly MemberLogRecords[]): MemberLogRecords[] {
-  const byPlace = groupToMap(logs, findPlace);
+  const byPlace = Map.groupBy(logs, findPlace);
   return logs.map((log) => {
     if (isIdentified(log)) return log;
     const related = byPlace.get(findPlace(log))!;

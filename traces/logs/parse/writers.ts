@@ -12,7 +12,6 @@
 
 import { uniq } from "es-toolkit";
 
-import { groupToMap } from "#traces/util/group.ts";
 import { UnreadableLogsError } from "./errors.ts";
 import { findProcessStarts } from "./process-starts.ts";
 import type { LogRecord, MemberLogRecords, ParsedLogFile } from "./record.ts";
@@ -44,12 +43,12 @@ function splitByWriter(log: ParsedLogFile): MemberLogRecords[] {
   if (listStatedIds(records).length === 0) return [{ file, id: file, records }];
 
   const writers = new Map(splitIntoStreams(records).flatMap((stream) => [...findWriters(stream)]));
-  const byWriter = groupToMap(records, (record) => writers.get(record));
+  const byWriter = Map.groupBy(records, (record) => writers.get(record));
   return [...byWriter].flatMap(([id, own]) => (id === undefined ? [] : { file, id, records: own }));
 }
 
 const splitIntoStreams = (records: readonly LogRecord[]): (readonly LogRecord[])[] => [
-  ...groupToMap(records, ({ origin }) => origin).values(),
+  ...Map.groupBy(records, ({ origin }) => origin).values(),
 ];
 
 /** A process that ends before it has logged an ID never ran Raft, so it does not matter whose it was. */

@@ -1,7 +1,6 @@
 /** Words the values in which a step differs from what the base of its variant does. */
 
 import type { TraceStep } from "#traces/format/documents.ts";
-import { groupToMap } from "#traces/util/group.ts";
 import { nameMessageType } from "#traces/render/messages.ts";
 import { Prose } from "./page-helpers.tsx";
 import { spellOutValue } from "#traces/render/values.ts";
@@ -28,7 +27,7 @@ const wordField = (field: string): string =>
 /** Fields with the same two values share a row. An older trace has only the names of the fields. */
 export function DifferenceTable({ differs = [], differences }: TraceStep) {
   const all = differences ?? differs.map((field) => ({ field, value: "differs", base: "?" }));
-  const groups = groupToMap(all, ({ value, base }) => `${value}\n${base}`);
+  const groups = Map.groupBy(all, ({ value, base }) => `${value}\n${base}`);
   return (
     <table>
       <tbody>

@@ -3,7 +3,6 @@
 import { intersection } from "es-toolkit";
 
 import { formatList } from "#traces/util/format.ts";
-import { groupToMap } from "#traces/util/group.ts";
 import { computeMembership } from "#traces/render/member-state.ts";
 import type { MemberStatesByName } from "#traces/render/timeline.ts";
 import { formatVoters } from "#traces/render/values.ts";
@@ -76,7 +75,7 @@ export function MembershipViews({ states }: { readonly states: MemberStatesByNam
     return { name, text: `voters ${formatVoters(membership)}${suffix}` };
   });
   if (views.length === 0) return null;
-  const groups = groupToMap(views, ({ text }) => text);
+  const groups = Map.groupBy(views, ({ text }) => text);
   return (
     <dl class="definitions views">
       {[...groups].map(([text, group]) => {

@@ -51,8 +51,8 @@ test.for([
   },
 );
 
-/** All sizes are in MB, and the limit is 1000. The young generation takes 48 of `maxHeap`. */
-function fakeMemory({ live = 0, garbage = 0, heap = 0, maxHeap = 148 }): void {
+/** All sizes are in MB, and the limit is 1000. The young generation takes 96 of `maxHeap`. */
+function fakeMemory({ live = 0, garbage = 0, heap = 0, maxHeap = 196 }): void {
   vi.stubEnv("QUORATE_MAX_MEMORY", "1000");
   const rss = vi.spyOn(process.memoryUsage, "rss").mockReturnValue((live + garbage) * mb);
   // This is how garbage is collected.

@@ -197,7 +197,7 @@ extendedTest(
     for (const i of range(2)) {
       const setup = buildModel(`etcd-3.${6 + i}`, { electionTick: 3 });
       const checker = new StartChecker(setup, [eventuallyStableLeader], new Limits());
-      for (const start of generateStarts(2 * getTestSeed(context) + i, 12, "plain"))
+      for (const start of await generateStarts(2 * getTestSeed(context) + i, 12, "plain"))
         expect((await searchAroundStart(checker, start))?.start).toBeUndefined();
     }
     const results = uniq(

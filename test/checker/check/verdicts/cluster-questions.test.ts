@@ -1,6 +1,6 @@
 /** Tests the answers that an operator may quote: times, stalls, and the loss of a quorum. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 
 import { formatBounds, listBounds } from "#checker/check/bounds.ts";
@@ -202,7 +202,7 @@ extendedTest(
       ),
     });
     let exceeded = 0;
-    const property = fc.asyncProperty(anyOptions, async (options) => {
+    const property = fc.property(anyOptions, async (options) => {
       const row = await runPlan(scaleSamples(planFor("etcd-3.6", options), 0.05));
       const [worst, simulated] = options.properties.map((name) => row.byProperty[name]!);
       const worstMs = Number(worst!.worstCase!.value) * options.heartbeatInterval;

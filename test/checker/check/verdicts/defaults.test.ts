@@ -4,7 +4,7 @@
  */
 
 import { isEqual, mapValues } from "es-toolkit";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test, type TestContext } from "vitest";
 
 import type { Bounds } from "#checker/check/bounds.ts";
@@ -112,7 +112,10 @@ async function assertDefaultsChangeNothing(
   let met = 0;
   const changed: string[] = [];
   let remaining = numRuns;
-  for (const model of fc.sample(anyModel, { seed: getTestSeed(context), numRuns: 20 * numRuns })) {
+  for (const model of await fc.sample(anyModel, {
+    seed: getTestSeed(context),
+    numRuns: 20 * numRuns,
+  })) {
     if (remaining === 0) break;
     const expected = await listVerdicts(model, maxStates);
     // An undecided model takes the longest, and shows nothing.

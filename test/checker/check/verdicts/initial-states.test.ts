@@ -1,6 +1,6 @@
 /** Tests reductions and proofs on random initial states, whether or not Raft can reach them. */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test, type TestContext } from "vitest";
 
 import { explainIncompleteSearch } from "#checker/core/exhaustive/incompleteness.ts";
@@ -65,11 +65,11 @@ const assertForAll = <Input>(
   runs: number,
   assertion: (input: Input) => Promise<void>,
 ): Promise<void> =>
-  fc.assert(fc.asyncProperty(inputs, assertion), {
+  fc.assert(fc.property(inputs, assertion), {
     ...createSeededFastCheckOptions(context, runs * scale),
-    unbiased: true,
     endOnFailure: true,
-    includeErrorInReport: true,
+    noDefaultPlugins: true,
+    plugins: [fc.unbiased(), fc.defaultReporter({ includeErrorInReport: true })],
   });
 
 const termAt = ({ log }: InitialMember, index: number) =>

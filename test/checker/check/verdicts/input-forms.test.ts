@@ -3,7 +3,7 @@
  * The same variant, scenario, property or options are written as a file, an object, a class and so on.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 
 import { check, exportTrace, UsageError, type VariantModule } from "#checker/api.ts";
@@ -75,10 +75,10 @@ const anyVariant = fc.record({
   rules: fc.record({ preVote: fc.boolean(), checkQuorum: fc.boolean() }, { requiredKeys: [] }),
 });
 
-test("a variant and a scenario get the same tasks in each form", (context) => {
+test("a variant and a scenario get the same tasks in each form", async (context) => {
   const listTasks = (variant: never, scenario: never) =>
     planFor(variant, { scenario, properties: ["safety"] }).tasks;
-  fc.assert(
+  await fc.assert(
     fc.property(anyVariant, anyScenario, anyForm, (...[variant, scenario, form]) => {
       const documents = [variant, scenario].map((each) => ({ ...each, description: "Mine." }));
       const paths = documents.map((each, i) => writeFile(JSON.stringify(each), `input${i}.json`));
@@ -111,7 +111,7 @@ extendedTest(
       return readAllResults(copy(await createLocalExecutor()(copy(task), signal)), task);
     };
 
-    const property = fc.asyncProperty(
+    const property = fc.property(
       fc.boolean(),
       fc.boolean(),
       anyForm,
@@ -226,7 +226,7 @@ test("an unknown field or an unusable value is an error, wherever it is", async 
     fc.record({ key: fc.nat(), value: fc.constantFrom<unknown>(...unusable) }),
   );
 
-  const property = fc.asyncProperty(
+  const property = fc.property(
     fc.constantFrom(...places),
     anyChange,
     anyForm,

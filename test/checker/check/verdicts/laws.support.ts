@@ -3,7 +3,7 @@
 import { readdirSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import type { ModelOptions } from "#checker/api.ts";
 import { Random } from "#checker/methods/random.ts";

@@ -5,7 +5,7 @@
  */
 
 import { uniq } from "es-toolkit";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, type TestContext } from "vitest";
 
 import type { ModelConfig, ModelOptions } from "#checker/api.ts";
@@ -73,7 +73,7 @@ function stateLaw<Input>(
       expect(await assertLaw(input, 60 * usualStates)).toBe(true),
     );
   slowTest(`${title}: generated inputs`, async (context: TestContext) => {
-    const property = fc.asyncProperty(inputs.generated, async (input) => {
+    const property = fc.property(inputs.generated, async (input) => {
       const isRisky = await assertLaw(input, usualStates).catch((error: unknown) => {
         if (error instanceof UsageError) return false;
         throw error;
@@ -82,9 +82,9 @@ function stateLaw<Input>(
     });
     await fc.assert(property, {
       ...createSeededFastCheckOptions(context, Math.ceil(inputs.risky * share * effort)),
-      unbiased: true,
       endOnFailure: true,
-      includeErrorInReport: true,
+      noDefaultPlugins: true,
+      plugins: [fc.unbiased(), fc.defaultReporter({ includeErrorInReport: true })],
     });
   });
 }

@@ -4,7 +4,7 @@
  * bugs in how options are resolved.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect } from "vitest";
 
 import { replay, type ModelConfig, type UserProperty, type VariantFile } from "#checker/api.ts";

@@ -2,7 +2,7 @@
 
 import { readFileSync } from "node:fs";
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 
 import type { ScenarioFile } from "#checker/api.ts";
@@ -70,7 +70,7 @@ slowTest("no proof rules out elections if a leader watches a neighbor that is do
   expect(watching?.bounds.get(edgeLabelFlags.campaign)).not.toBe(0);
 });
 
-test("a module is not taken for symmetric if any one renaming changes a step", (context) => {
+test("a module is not taken for symmetric if any one renaming changes a step", async (context) => {
   const { rules, initial } = createUnreducedCluster(
     resolveModelOptions("etcd-3.6", { scenario: "partition", members: 5 }),
   );
@@ -100,7 +100,7 @@ test("a module is not taken for symmetric if any one renaming changes a step", (
     trigger = describe(relabelNode(node, { permutation }));
     expect(tick).toThrow(SymmetryBroken);
   });
-  fc.assert(property, createSeededFastCheckOptions(context, 15));
+  await fc.assert(property, createSeededFastCheckOptions(context, 15));
 });
 
 slowTest("the absent-member proof delivers reports about snapshots", async () => {

@@ -4,7 +4,7 @@
  */
 
 import { difference, omit, uniq } from "es-toolkit";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 
 import type { VariantModule } from "#checker/api.ts";
@@ -58,7 +58,7 @@ const listSearched = ({ tasks }: Pick<Plan, "tasks">): string[] =>
 
 const nameCase = (id: string, property: string) => `${id.replace("-rearranged", "")} ${property}`;
 
-extendedTest("each row gets the tasks that it would get alone", (context) => {
+extendedTest("each row gets the tasks that it would get alone", async (context) => {
   const rows = fc.shuffledSubarray(variants, { minLength: 1, maxLength: 2 });
   const sizes = fc.uniqueArray(fc.integer({ min: 2, max: 7 }), { minLength: 1, maxLength: 2 });
   // Only a comparison draws the states that it has searched.
@@ -68,7 +68,7 @@ extendedTest("each row gets the tasks that it would get alone", (context) => {
       progressOptions: omit(task.progressOptions, ["foldsStates"]),
     }));
 
-  fc.assert(
+  await fc.assert(
     fc.property(rows, sizes, anyShared, (named, members, shared) => {
       fc.pre(named.length * members.length > 1);
       const varied = members.map((size) => ({ members: size }));
@@ -83,11 +83,11 @@ extendedTest("each row gets the tasks that it would get alone", (context) => {
   );
 });
 
-test("another size or timer keeps every search, and every search that must decide", (context) => {
+test("another size or timer keeps every search, and every search that must decide", async (context) => {
   const listRequired = ({ tasks }: Plan) =>
     listSearched({ tasks: tasks.filter(({ mustDecide }) => mustDecide) });
 
-  fc.assert(
+  await fc.assert(
     fc.property(fc.constantFrom(...variants), anyShared, anyValue, (variant, shared, value) => {
       const [usual, other] = [planFor(variant, shared), planFor(variant, { ...shared, ...value })];
       expect(difference(listSearched(usual), listAccountedFor(other))).toEqual([]);
@@ -108,13 +108,13 @@ test("a quick check keeps every search in a larger cluster too", () => {
 
 extendedTest(
   "a module that rules out clusters gets each search with one that it allows, or is unknown",
-  (context) => {
+  async (context) => {
     const usual = listSearched(planFor(defineModule()));
     const anySizes = fc
       .subarray([2, 3, 4, 5, 6, 7], { minLength: 1 })
       .filter((sizes) => sizes.some((size) => size > 2));
 
-    fc.assert(
+    await fc.assert(
       fc.property(anySizes, fc.nat(3), (sizes, neverLeads) => {
         const allowsStart = (nodes: readonly { id: number; role: string }[]) =>
           sizes.includes(nodes.length) &&

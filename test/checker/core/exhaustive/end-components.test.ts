@@ -1,7 +1,7 @@
 /** Compares the draws that the explorer records, and their end components, with a plain solver. */
 
 import { range } from "es-toolkit";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 
 import { exploreStateSpace } from "#checker/core/explore/explore.ts";
@@ -82,7 +82,7 @@ test("an edge is in an end component exactly if a scheduler can repeat it whatev
   const systems = fc.array(fc.record({ from: state, outcomes }), { minLength: 5, maxLength: 12 });
 
   const answers = new Set<boolean>();
-  const agrees = fc.asyncProperty(systems, async (choices) => {
+  const agrees = fc.property(systems, async (choices) => {
     const found = await listRecurringEdges(choices);
     expect(found.toSorted()).toEqual(listExpectedEdges(choices).toSorted());
     answers.add(found.length > 0);

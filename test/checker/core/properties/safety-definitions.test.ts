@@ -4,7 +4,7 @@
  * invariant judge each as a whole, and requires a violation to survive what those methods hide.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 
 import { History } from "#checker/core/properties/history.ts";
@@ -51,11 +51,13 @@ const arbitraryMember = (id: number): fc.Arbitrary<Member> =>
       panic: panics ? "on purpose" : null,
     }));
 
-const clusters = fc.sample(fc.tuple(arbitraryMember(1), arbitraryMember(2), arbitraryMember(3)), {
-  seed: testSeed,
-  numRuns: 1000,
-  unbiased: true,
-});
+const clusters = await fc.sample(
+  fc.noBias(fc.tuple(arbitraryMember(1), arbitraryMember(2), arbitraryMember(3))),
+  {
+    seed: testSeed,
+    numRuns: 1000,
+  },
+);
 
 const isViolatedIn = ({ checkState }: ClusterInvariant, localStates: readonly Member[]): boolean =>
   Boolean(checkState?.({ localStates, shared: unreadSharedState }));

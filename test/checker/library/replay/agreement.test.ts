@@ -3,7 +3,7 @@
 import { join } from "node:path";
 
 import { countBy, kebabCase, omit } from "es-toolkit";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect } from "vitest";
 
 import { Limits } from "#checker/core/explore/limits.ts";
@@ -80,7 +80,7 @@ extendedTest(
   "what check finds replays, and what replays is never said to hold",
   async (context) => {
     const met: string[] = [];
-    const agree = fc.asyncProperty(
+    const agree = fc.property(
       anyVariant,
       anyOptions,
       anyVariant,
@@ -135,7 +135,10 @@ extendedTest(
 
 extendedTest("the exit code does not depend on --jobs", async (context) => {
   const cases = fc.tuple(fc.uniqueArray(anyVariant, { minLength: 2, maxLength: 2 }), anyOptions);
-  for (const [variants, options] of fc.sample(cases, createSeededFastCheckOptions(context, 1))) {
+  for (const [variants, options] of await fc.sample(
+    cases,
+    createSeededFastCheckOptions(context, 1),
+  )) {
     const flags = Object.entries({ ...options, maxStates }).flatMap(([name, value]) =>
       ["loss", "proposals", "restarts"].includes(name)
         ? ["--set", `${name}=${value as number}`]

@@ -3,7 +3,7 @@
  * declines, and that it proves no unsafe rules. coverage.test.ts shows that its states include the real ones.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, test } from "vitest";
 
 import { invariantSearch } from "#checker/core/exhaustive/invariants/invariant-search.ts";

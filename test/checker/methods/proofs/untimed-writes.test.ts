@@ -1,7 +1,7 @@
 /** Compares the untimed model in which only leaders get writes with the one in which every member does. */
 
 import { attemptAsync, range } from "es-toolkit";
-import fc from "fast-check";
+import * as fc from "fast-check";
 import { expect, vi } from "vitest";
 
 import { LimitReachedError } from "#checker/core/explore/limits.ts";
@@ -193,7 +193,7 @@ const arbitraryCase: fc.Arbitrary<Case> = fc.record({
 extendedTest("no exchange is lost in generated scenarios", async (context) => {
   const options = createSeededFastCheckOptions(context, Number(process.env["QUORATE_RUNS"] ?? 25));
   let smaller = 0;
-  for (const fields of fc.sample(arbitraryCase, { ...options, unbiased: true })) {
+  for (const fields of await fc.sample(fc.noBias(arbitraryCase), options)) {
     const setup = buildSetup(fields);
     if (!isReduced(setup)) continue;
     // Only the unreduced model may give up. If the reduced one does, a proof has been lost.

@@ -1,11 +1,11 @@
 module quorate/driver
 
-go 1.26
+go 1.27
 
 require go.etcd.io/raft/v3 v3.7.0
 
 require (
 	github.com/gogo/protobuf v1.3.2 // indirect
 	github.com/golang/protobuf v1.5.4 // indirect
-	google.golang.org/protobuf v1.36.11 // indirect
+	google.golang.org/protobuf v1.36.12 // indirect
 )

@@ -6,7 +6,7 @@
  * fast-check shrinks it.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import type {
   Transition,

@@ -5,7 +5,7 @@
  * symmetry.
  */
 
-import fc from "fast-check";
+import * as fc from "fast-check";
 
 import type {
   StateCanonicalizer,

@@ -1,4 +1,4 @@
-//go:build go1.26
+//go:build go1.27
 
 // This file lets the others compile with every release from 3.1 on. Two things have changed:
 //

@@ -1,4 +1,4 @@
-//go:build go1.26
+//go:build go1.27
 
 // A restored node takes its storage, its membership and its handlers from the model's state, which
 // would hide a step that leaves them otherwise. This file makes such a step end in a panic, which

@@ -1,4 +1,4 @@
-//go:build go1.26 && tracker
+//go:build go1.27 && tracker
 
 // This file has all that needs the package tracker, which came with 3.4: voters, learners and their changes.
 

@@ -1,4 +1,4 @@
-//go:build go1.26 && !tracker
+//go:build go1.27 && !tracker
 
 // Before 3.4, the library has no package tracker, and the model has none of its membership changes.
 // This file takes the place of membership.go.

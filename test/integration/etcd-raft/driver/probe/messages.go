@@ -1,4 +1,4 @@
-//go:build go1.26
+//go:build go1.27
 
 // This file converts messages and log entries between the library's types and the JSON form of the
 // model's types (model/raft/message.ts and node.ts).

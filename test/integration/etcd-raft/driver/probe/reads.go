@@ -1,4 +1,4 @@
-//go:build go1.26 && numberedreads
+//go:build go1.27 && numberedreads
 
 // From 3.7 on, a heartbeat confirms reads by their sequence number. reads_by_id.go has the earlier form.
 

@@ -1,4 +1,4 @@
-//go:build go1.26 && !numberedreads
+//go:build go1.27 && !numberedreads
 
 // Up to 3.6, a heartbeat confirms a read by the ID of its request. reads.go has the later form.
 

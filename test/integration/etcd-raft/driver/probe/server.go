@@ -1,4 +1,4 @@
-//go:build go1.26
+//go:build go1.27
 
 // The files in this directory are compiled into the raft package, because they need its unexported
 // state. This one is the server around a RawNode: it passes one input to the node, then stores new

@@ -1,4 +1,4 @@
-//go:build go1.26
+//go:build go1.27
 
 // This file saves and restores the unexported state of a node, in the JSON form of the model's
 // NodeState (model/raft/node.ts).
