@@ -12,7 +12,7 @@
 import { dirname, join } from "node:path";
 
 import type { AnyNode, Node, Program } from "acorn";
-import { ancestor, simple } from "acorn-walk";
+import { ancestor } from "acorn-walk";
 import { sortBy } from "es-toolkit";
 
 import { isNamed, isWithin } from "#checker/variants/lint/syntax.ts";
@@ -61,7 +61,6 @@ export function instrumentStatements(
   const insertions = [
     ...sites.flatMap(({ node, bit }) => reportSite(node, writeReport(bit))),
     ...listOptionalCode(program).flatMap((each) => reportSwitchedOff(each, sites, writeReport)),
-    ...listSpreadGuards(program),
   ];
 
   const statements = sites.map(({ source, line, bit, switchedOffBit, isExempt, isForRequest }) => ({
@@ -205,21 +204,6 @@ function reportSwitchedOff(
   let bits = 0n;
   for (const { node, switchedOffBit } of sites) if (isWithin(node, skipped)) bits |= switchedOffBit;
   return bits === 0n ? [] : evaluateBefore(test, `${condition}&&${writeReport(bits)}`);
-}
-
-/**
- * Turns `{ ...a, b }` into `{ ...null, ...a, b }`, which means the same. In Node 20, the first form makes new
- * hidden classes each time that it adds a field. That is slow, and so is all code that then reads the object.
- */
-function listSpreadGuards(program: Program): Insertion[] {
-  const guards: Insertion[] = [];
-  simple(program, {
-    ObjectExpression({ properties: [first, second] }) {
-      if (first?.type === "SpreadElement" && second !== undefined)
-        guards.push({ position: first.start, text: "...null,", kind: "expression" });
-    },
-  });
-  return guards;
 }
 
 /** Turns an expression `x` into `(code,x)`. */

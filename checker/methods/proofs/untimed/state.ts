@@ -2,7 +2,7 @@
  * The states and edges of the untimed model (model.ts), and the functions that copy them.
  *
  * This directory refers to a member by its *index* in `members`, which is its ID minus one. The
- * copies name every field, because that is many times faster than a spread in V8.
+ * copies name every field, because that is faster than a spread in V8.
  */
 
 import type { RemainingBudget } from "#model/cluster/environment.ts";
@@ -125,5 +125,5 @@ export const spend = (
 
 /** States share these objects, so that symmetry.ts can cache the number of each. */
 const listSpentBudgets = memoizeByObject((budget: RemainingBudget) =>
-  untimedBudgetKinds.map((kind) => Object.assign({}, budget, { [kind]: budget[kind] - 1 })),
+  untimedBudgetKinds.map((kind) => ({ ...budget, [kind]: budget[kind] - 1 })),
 );
