@@ -183,7 +183,7 @@ slowTest("a module that needs three members does not escape the transfer of two"
 
 slowTest("a sample states the sizes that it has run", async () => {
   const plan = planFor(defineModule({ allowsStart: ({ length }) => length !== 4 }));
-  const outcome = await searchPart(plan, "random-faults/3", 0.1);
+  const outcome = await searchPart(plan, "random-faults/3", 0.5);
   expect(uniq(outcome.results.flatMap(({ bounds }) => bounds?.members ?? []))).toEqual([3, 5]);
   expect(listDetails(outcome)[0]!.items[0]).toContain("3 or 5 members");
 });
