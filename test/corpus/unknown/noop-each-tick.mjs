@@ -8,6 +8,8 @@ export const variant = {
     if (input.kind === "tick")
       return andThen(result, (next) => base(next, { kind: "propose", draws: input.draws }, rules));
     if (!isMessage(input, "MsgAppResp", "MsgHeartbeatResp")) return result;
+    // A leader that commits its own removal sends no further message.
+    if (node.log.runs.some(({ change, last }) => change && last > node.commit)) return result;
     // If a full window of appends is lost, only an empty one can resume replication.
     const isPaused = node.progress.some(({ id, paused }) => id === input.message.from && paused);
     if (isPaused && isMessage(input, "MsgHeartbeatResp")) return result;

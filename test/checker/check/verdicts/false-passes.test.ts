@@ -36,6 +36,7 @@ slowTest.for([
   ["ignores-large-snapshot", "catch-up/rejoin-far-behind", "EventuallyRecovers"],
   ["cowsql-458be3d", "transfer/after-loss", "NoTransferTimeoutOrStaleTarget"],
   ["cowsql-af243f8", "old-snapshot", "StateMachineSafety"],
+  ["silent-commit", "leader-leaves", "EventuallyStableLeader"],
   ["jraft-1109", "sole-voter", "LinearizableReads"],
   ["sole-voter-commits-early", "sole-voter", "LeaderCompleteness"],
 ] as const)("%s fails a quick check in %s, which etcd passes", async ([name, search, property]) => {

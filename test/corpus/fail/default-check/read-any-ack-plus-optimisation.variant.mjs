@@ -1,4 +1,4 @@
-// UNSAFE (reads): the bug of read-any-ack, in one patch with the harmless change of skip-commit-broadcast.
+// UNSAFE (reads): the bug of read-any-ack, in one patch with the change of skip-commit-broadcast.
 export const variant = {
   extends: "etcd-3.5",
   step(node, input, rules, base) {

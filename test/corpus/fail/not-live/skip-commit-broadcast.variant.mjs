@@ -1,4 +1,5 @@
-// SAFE: no empty appends just to announce a commit index; the next heartbeat carries it.
+// A leader sends no empty append to announce a commit index, and leaves that to its next heartbeat.
+// Expected: FAIL. After it has committed its own removal, it sends none.
 export const variant = {
   extends: "etcd-3.5",
   step(node, input, rules, base) {

@@ -1,6 +1,6 @@
 // A leader sends no empty append to announce a commit, and leaves that to its heartbeats.
 // Expected: FAIL. A leader that commits its own removal shuts down before its next heartbeat, so the others may
-// lack a quorum for ever. A quick check meets that only in a start that is too large for a search.
+// lack a quorum for ever.
 import { isMessage } from "quorate";
 
 export const variant = {
