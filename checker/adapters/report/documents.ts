@@ -129,6 +129,10 @@ function listNotChecked(result: SearchResult, options: SearchOptions): TestRepor
       name,
       reason: explainMissingProperty(name, result, options),
     })),
+    {
+      name: "recovery after one of two voters has removed itself",
+      reason: result.hello.limits?.includes("two-voters") ? 'which "limits" excuses' : null,
+    },
   ];
   const byReason = groupBy(
     gaps.filter(({ reason }) => reason !== null),

@@ -1,10 +1,13 @@
 /** The model is the independent check of `quorate test`: its correct modules pass, and broken ones fail. */
 
-import { basename } from "node:path";
+import { basename, join } from "node:path";
 
 import { expect } from "vitest";
 
+import type { TestReport } from "#checker/adapters/report/schema.ts";
+import { runWithoutDefaults } from "#test/checker/cli/in-process.ts";
 import { findCase } from "#test/support/corpus.ts";
+import { repositoryRoot } from "#test/support/repository.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
 import { extendedTest, slowTest } from "#test/support/suite.ts";
 import { listCorrectModules, searchModel } from "#test/tools/adapters/search.ts";
@@ -30,6 +33,16 @@ slowTest("etcd-3.6 passes behind the protocol, with every kind of request", asyn
   expect(failures).toStrictEqual([]);
   const { stalls, ...others } = statistics.exercised;
   expect(Math.min(...Object.values(others))).toBeGreaterThan(0);
+});
+
+slowTest("a clean run names the recovery that the adapter has excused", async () => {
+  const adapter = [process.execPath, join(repositoryRoot, "checker/examples/adapters/model.mjs")];
+  const options = "--json --quiet --no-out --jobs 1 --steps 1000".split(" ");
+  const { out } = await runWithoutDefaults("test", ...options, "--", ...adapter, "etcd-3.6");
+  expect((JSON.parse(out) as TestReport).notChecked).toContainEqual({
+    names: ["recovery after one of two voters has removed itself"],
+    reason: 'which "limits" excuses',
+  });
 });
 
 for (const path of listCorrectModules()) {
