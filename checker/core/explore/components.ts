@@ -1,3 +1,5 @@
+import { memoize } from "es-toolkit";
+
 import { Interner } from "./interner.ts";
 import type { GlobalState, TransitionSystem } from "#model/system/transition-system.ts";
 
@@ -55,9 +57,16 @@ export class ComponentTable<LocalState, Shared> {
     return this.#values[id] as Shared;
   }
 
-  encode({ localStates, shared }: GlobalState<LocalState, Shared>): number[] {
-    const ids = localStates.map((localState, i) => this.internLocalState(i, localState));
-    return [...ids, this.internShared(shared)];
+  /** Returns a function that encodes states. It is fast if they share the objects of their components. */
+  createEncoder(): (state: GlobalState<LocalState, Shared>) => number[] {
+    const encoders = this.#localStates.map((interner) =>
+      memoize((localState: LocalState) => interner.idOf(localState)),
+    );
+    const encodeShared = memoize((shared: Shared) => this.internShared(shared));
+    return ({ localStates, shared }) => [
+      ...localStates.map((localState, i) => encoders[i]!(localState)),
+      encodeShared(shared),
+    ];
   }
 
   decode(row: Int32Array): GlobalState<LocalState, Shared> {

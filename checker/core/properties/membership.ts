@@ -6,6 +6,7 @@
 import { union } from "es-toolkit";
 
 import type { ObservableMemberState } from "#model/cluster/member.ts";
+import { memoizeByObject } from "#model/memoize.ts";
 import type { Membership, NodeState, RaftLog } from "#model/raft/node.ts";
 import type { QuorumPurpose, QuorumRule } from "#model/raft/rules.ts";
 import type { EveryField } from "#model/raft/update.ts";
@@ -47,8 +48,13 @@ function setPresence(ids: readonly number[], id: number, isPresent: boolean): re
  * Returns the membership that should be in effect at a member, or null if it is fixed. The member's
  * own `membership` may be stale, so it only shows that changes count once they are appended.
  */
-export const viewMembership = ({ log, applied, membership }: NodeState): MembershipView | null =>
-  viewMembershipAt(log, membership === undefined ? (applied ?? 0) : Infinity);
+export const viewMembership = (node: NodeState): MembershipView | null =>
+  node.log.base.membership === undefined ? null : viewChangingMembership(node);
+
+/** A search asks this several times in each state, about the same few nodes. */
+const viewChangingMembership = memoizeByObject(({ log, applied, membership }: NodeState) =>
+  viewMembershipAt(log, membership === undefined ? (applied ?? 0) : Infinity),
+);
 
 /** Lists the membership after each change of a log beyond an index. */
 export const viewLaterMemberships = (log: RaftLog, index: number): MembershipView[] =>

@@ -26,7 +26,7 @@ import { zeroFaultBudgets } from "#model/cluster/scenarios/budgets.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { ClusterState, ClusterTransitionSystem } from "#model/cluster/system.ts";
 import { findDeclaredQuorum } from "#model/cluster/variants/variant-modules.ts";
-import { memoizeByObject } from "#model/memoize.ts";
+import { memoizeByInterned, memoizeByObject } from "#model/memoize.ts";
 import type { Message } from "#model/raft/message.ts";
 import type { VersionRules } from "#model/raft/rules.ts";
 import { withWriteRenumbered } from "#model/reductions/canonical.ts";
@@ -111,7 +111,7 @@ export function createEarlyWriter(
  * of few distinct members and environments. Each part of a step is cached, so their successors share those too.
  */
 function restrictToSubmissions(cluster: ClusterTransitionSystem): ClusterTransitionSystem {
-  const listSubmissions = memoizeByObject((member: Member) => {
+  const listSubmissions = memoizeByInterned((member: Member) => {
     const enabled = cluster.transitions(member.node.id - 1, member);
     const transitions = enabled.transitions.filter(({ kind }) => kind === "propose");
     return { ...enabled, transitions };
@@ -130,8 +130,8 @@ function restrictToSubmissions(cluster: ClusterTransitionSystem): ClusterTransit
 function memoizeByTwoObjects<First extends object, Second extends object, Value>(
   compute: (first: First, second: Second) => Value,
 ): (first: First, second: Second) => Value {
-  const getCache = memoizeByObject((first: First) =>
-    memoizeByObject((second: Second) => compute(first, second)),
+  const getCache = memoizeByInterned((first: First) =>
+    memoizeByInterned((second: Second) => compute(first, second)),
   );
   return (first, second) => getCache(first)(second);
 }
@@ -143,7 +143,9 @@ function prepareWrites(
   rules: VersionRules,
 ): ClusterState[] {
   return listUnsubmittedWrites(localStates, findDeclaredQuorum(rules)).map((write) => ({
-    localStates: localStates.map(withoutStableMark),
+    localStates: localStates.map((member) =>
+      member.isInStableCluster ? withoutStableMark(member) : member,
+    ),
     shared: getEnvironmentBuilder(shared)({ ...write, endsJoint }),
   }));
 }
