@@ -3,8 +3,6 @@
 import { readFileSync, readdirSync } from "node:fs";
 import { join, sep } from "node:path";
 
-import { escapeRegExp } from "es-toolkit";
-
 import { repositoryRoot } from "#test/support/repository.ts";
 
 /** The paths of all documents, relative to the repository root. */
@@ -85,6 +83,6 @@ function parseCommand(text: string): ShownCommand {
 export function matchesExcerpt(output: string, excerpt: string): boolean {
   const pattern = excerpt
     .split("\n")
-    .map((line) => (line === "…" ? "(?:.*\n)*" : `${escapeRegExp(line).replaceAll("…", ".*")}\n`));
+    .map((line) => (line === "…" ? "(?:.*\n)*" : `${RegExp.escape(line).replaceAll("…", ".*")}\n`));
   return new RegExp(`^${pattern.join("")}$`).test(output);
 }
