@@ -13,7 +13,7 @@
 import type { Executor } from "#checker/check/task.ts";
 import type { Answer } from "#checker/check/decide-answer.ts";
 import type { Limits } from "#checker/core/explore/limits.ts";
-import type { LogHistory } from "#traces/logs/history/history.ts";
+import type { LogHistory } from "#checker/incident/logs/history/history.ts";
 import { analyzeLogs, type AnalysisOptions } from "./explain/analysis.ts";
 import { matchOutage } from "./explain/match.ts";
 import { checkRemedies } from "./remedies/check-remedies.ts";

@@ -1,6 +1,6 @@
 /** Parses the three notations of a Jepsen history into events: EDN, JSON and the text log. */
 
-import { stripColors } from "#traces/logs/files/rows.ts";
+import { stripColors } from "#traces/files/rows.ts";
 import { ClientHistoryError, ValueReader, parseEdnValue, type Notation } from "./edn.ts";
 import { EventShapes } from "./event-shapes.ts";
 import type { MemoryGuard } from "./memory-guard.ts";

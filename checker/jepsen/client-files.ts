@@ -15,8 +15,8 @@ import {
   openSource,
   type LogSource,
   type StreamedLogFile,
-} from "#traces/logs/files/sources.ts";
-import { readText, type FileChunks } from "#traces/logs/files/text.ts";
+} from "#traces/files/sources.ts";
+import { readText, type FileChunks } from "#traces/files/text.ts";
 import { describeSystemError } from "#traces/util/format.ts";
 import { formatMib, inputLimits } from "#traces/util/input-limits.ts";
 import { unwrapOrThrowUsageError, UsageError } from "#traces/util/usage-error.ts";

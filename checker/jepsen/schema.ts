@@ -2,7 +2,7 @@
 
 import Type from "typebox";
 
-import { logValidationReportSchema } from "#traces/logs/validation-report.ts";
+import { logValidationReportSchema } from "#traces/format/validation-report.ts";
 import {
   countSchema,
   createDocumentSchema,

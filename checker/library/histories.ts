@@ -1,7 +1,7 @@
 /** The library's functions that analyze what real servers and their clients recorded. */
 
 import type { Trace } from "#traces/format/documents.ts";
-import type { LogValidationReport } from "#traces/logs/validation-report.ts";
+import type { LogValidationReport } from "#traces/format/validation-report.ts";
 import type { ScenarioFile } from "#traces/format/input-files.ts";
 import {
   searchLimitOptionSchemas,
@@ -9,13 +9,13 @@ import {
   type SearchLimitOptions,
 } from "#checker/options/schema.ts";
 import type { IncidentReport } from "#checker/incident/schema.ts";
-import type { MemberAlias } from "#traces/logs/history/history.ts";
+import type { MemberAlias } from "#checker/incident/logs/history/history.ts";
 import type { LinearizabilityReport } from "#checker/jepsen/schema.ts";
 import { dataTypeNames } from "#checker/jepsen/data-type-names.ts";
 import { classifyFiles, isSkippedFile, readClientHistory } from "#checker/jepsen/client-files.ts";
 import type { HistoryReadingOptions } from "#checker/jepsen/client-history.ts";
 import { checkLinearizability } from "#checker/jepsen/linearizability.ts";
-import { readLogs } from "#traces/logs/parse/read-logs.ts";
+import { readLogs } from "#checker/incident/logs/parse/read-logs.ts";
 import { defaultMaxSeconds, startLimits } from "#checker/check/executors/default-limits.ts";
 import { createLocalExecutor } from "#checker/check/executors/this-thread.ts";
 import { createOptionsValidator } from "#checker/options/options-validator.ts";
@@ -27,7 +27,7 @@ import { isUnreadByInvariants } from "#checker/incident/invariants/unread-lines.
 import { validateLogs } from "#checker/incident/invariants/validate.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { withEvents } from "#traces/render/counterexample.ts";
-import type { LogSource } from "#traces/logs/files/sources.ts";
+import type { LogSource } from "#traces/files/sources.ts";
 import { stringSchema } from "./arguments.ts";
 import { quorateVersion } from "#traces/util/version.ts";
 import { hideLocalPaths } from "#traces/util/files.ts";

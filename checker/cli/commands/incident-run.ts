@@ -24,10 +24,10 @@ import {
 import type { Incident } from "#checker/incident/types.ts";
 import { exitCodes } from "#checker/cli/exit-codes.ts";
 import { serializeQuorateDocument } from "#traces/format/write.ts";
-import type { LogHistory } from "#traces/logs/history/history.ts";
-import type { LogSource } from "#traces/logs/files/sources.ts";
-import { parseMemberAlias } from "#traces/logs/parse/member-names.ts";
-import { readLogs } from "#traces/logs/parse/read-logs.ts";
+import type { LogHistory } from "#checker/incident/logs/history/history.ts";
+import type { LogSource } from "#traces/files/sources.ts";
+import { parseMemberAlias } from "#checker/incident/logs/parse/member-names.ts";
+import { readLogs } from "#checker/incident/logs/parse/read-logs.ts";
 import { classifyDestination } from "#traces/save/destination.ts";
 import { OutputFolder } from "#traces/save/output-folder.ts";
 import { saveFile } from "#traces/save/save-files.ts";

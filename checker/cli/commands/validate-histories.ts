@@ -5,7 +5,7 @@ import { basename, join } from "node:path";
 import { compact, uniq } from "es-toolkit";
 
 import { exitCodes } from "#checker/cli/exit-codes.ts";
-import type { LogValidationReport } from "#traces/logs/validation-report.ts";
+import type { LogValidationReport } from "#traces/format/validation-report.ts";
 import type { LinearizabilityResult } from "#checker/jepsen/schema.ts";
 import {
   hashForFileName,

@@ -5,12 +5,12 @@ import { isUnreadByInvariants } from "#checker/incident/invariants/unread-lines.
 import { canBeValidated, validateLogs } from "#checker/incident/invariants/validate.ts";
 import type { ClassifiedFile } from "#checker/jepsen/client-files.ts";
 import { exitCodes, selectWorstCode } from "#checker/cli/exit-codes.ts";
-import type { LogValidationReport } from "#traces/logs/validation-report.ts";
+import type { LogValidationReport } from "#traces/format/validation-report.ts";
 import { serializeQuorateDocument } from "#traces/format/write.ts";
-import type { LogHistory } from "#traces/logs/history/history.ts";
-import { NoLogError } from "#traces/logs/parse/errors.ts";
-import { parseMemberAlias } from "#traces/logs/parse/member-names.ts";
-import { readLogs } from "#traces/logs/parse/read-logs.ts";
+import type { LogHistory } from "#checker/incident/logs/history/history.ts";
+import { NoLogError } from "#checker/incident/logs/parse/errors.ts";
+import { parseMemberAlias } from "#checker/incident/logs/parse/member-names.ts";
+import { readLogs } from "#checker/incident/logs/parse/read-logs.ts";
 import { hideLocalPaths } from "#traces/util/files.ts";
 import { unwrapOrThrowUsageError, UsageError } from "#traces/util/usage-error.ts";
 import { runReplayCommand } from "./replay.ts";

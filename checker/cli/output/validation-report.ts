@@ -1,6 +1,6 @@
 /** Formats the text report of `quorate validate` on etcd's logs. */
 
-import type { LogValidationReport } from "#traces/logs/validation-report.ts";
+import type { LogValidationReport } from "#traces/format/validation-report.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
 import { formatCountWithNoun, formatList, wrapText } from "#traces/util/format.ts";
 

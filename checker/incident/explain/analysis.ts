@@ -9,8 +9,8 @@
  * The result has no words. ../wording/ turns it into statements.
  */
 
-import type { LogHistory } from "#traces/logs/history/history.ts";
-import { resolveTimers, type TimerOptions } from "#traces/logs/history/timers.ts";
+import type { LogHistory } from "#checker/incident/logs/history/history.ts";
+import { resolveTimers, type TimerOptions } from "#checker/incident/logs/history/timers.ts";
 import { formatCountWithNoun } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { chooseOutage } from "./choose-outage.ts";

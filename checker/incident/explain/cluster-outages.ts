@@ -11,8 +11,8 @@
 
 import { uniq, uniqBy } from "es-toolkit";
 
-import type { MemberHistory } from "#traces/logs/history/history.ts";
-import { readOwnTerm } from "#traces/logs/history/missing-lines.ts";
+import type { MemberHistory } from "#checker/incident/logs/history/history.ts";
+import { readOwnTerm } from "#checker/incident/logs/history/missing-lines.ts";
 import { listExits, listRunning, selectAbsences } from "./absences.ts";
 import { listDeaths } from "./deaths.ts";
 import { isKind, lacksLeader, leaderOf, sliceByTime, type Fact, type FactOf } from "./facts.ts";

@@ -17,11 +17,8 @@ import { reproduceEpisode } from "#checker/incident/reproduction/reproduce.ts";
 import { splitIntoEpisodes } from "#checker/incident/reproduction/split-episodes.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { maxClusterSize } from "#traces/format/model-schema.ts";
-import {
-  identifyLocation,
-  type LogLine,
-  type SourceLocation,
-} from "#traces/logs/history/history.ts";
+import type { LogLine } from "#checker/incident/logs/history/history.ts";
+import { identifyLocation, type SourceLocation } from "#traces/files/location.ts";
 import { selectFacts } from "./facts.ts";
 import type { Logs } from "./logs.ts";
 import { listModels, type Model } from "./models.ts";

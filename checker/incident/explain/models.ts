@@ -7,10 +7,10 @@ import type { EpisodeModel } from "#checker/incident/reproduction/reproduce.ts";
 import { newestRelease } from "#model/cluster/variants/releases.ts";
 import { etcdVariants, type RaftVariant } from "#model/cluster/variants/variants.ts";
 import type { MemberRuleOverrides } from "#model/raft/rules.ts";
-import type { MemberHistory } from "#traces/logs/history/history.ts";
-import { listReleases } from "#traces/logs/history/settings.ts";
-import type { ResolvedTimers } from "#traces/logs/history/timers.ts";
-import { selectVariantForEtcdVersion } from "#traces/logs/history/versions.ts";
+import type { MemberHistory } from "#checker/incident/logs/history/history.ts";
+import { listReleases } from "#checker/incident/logs/history/settings.ts";
+import type { ResolvedTimers } from "#checker/incident/logs/history/timers.ts";
+import { selectVariantForEtcdVersion } from "#checker/incident/logs/history/versions.ts";
 import { listStatedVersions, type Settings } from "./settings.ts";
 
 export interface Model extends EpisodeModel {

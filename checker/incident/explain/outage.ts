@@ -7,7 +7,7 @@
 
 import { sortBy } from "es-toolkit";
 
-import { processOf } from "#traces/logs/history/settings.ts";
+import { processOf } from "#checker/incident/logs/history/settings.ts";
 import { selectAbsences, type Absence } from "./absences.ts";
 import { listDeaths } from "./deaths.ts";
 import {

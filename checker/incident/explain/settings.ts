@@ -5,10 +5,10 @@
 
 import { compact, maxBy, minBy, uniq } from "es-toolkit";
 
-import type { MemberHistory } from "#traces/logs/history/history.ts";
-import { listReleases, processOf } from "#traces/logs/history/settings.ts";
-import { resolveTimers, type ResolvedTimers } from "#traces/logs/history/timers.ts";
-import { toComparableVersion } from "#traces/logs/history/versions.ts";
+import type { MemberHistory } from "#checker/incident/logs/history/history.ts";
+import { listReleases, processOf } from "#checker/incident/logs/history/settings.ts";
+import { resolveTimers, type ResolvedTimers } from "#checker/incident/logs/history/timers.ts";
+import { toComparableVersion } from "#checker/incident/logs/history/versions.ts";
 import type { Cause } from "./cause.ts";
 import { selectFacts, sliceByTime } from "./facts.ts";
 import type { Logs } from "./logs.ts";

@@ -9,7 +9,7 @@
 import { uniqBy } from "es-toolkit";
 
 import { isLeaderMessageType } from "#traces/format/election-events.ts";
-import type { RaftLogLine } from "#traces/logs/history/history.ts";
+import type { RaftLogLine } from "#checker/incident/logs/history/history.ts";
 import {
   isFirstHand,
   subjectAndTermOf,

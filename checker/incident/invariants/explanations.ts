@@ -10,9 +10,13 @@
  */
 
 import { memoizeByObject } from "#model/memoize.ts";
-import type { LogHistory, MemberHistory, RaftLogLine } from "#traces/logs/history/history.ts";
-import { announcesTerm } from "#traces/logs/history/missing-lines.ts";
-import { defaultTickMs } from "#traces/logs/history/timers.ts";
+import type {
+  LogHistory,
+  MemberHistory,
+  RaftLogLine,
+} from "#checker/incident/logs/history/history.ts";
+import { announcesTerm } from "#checker/incident/logs/history/missing-lines.ts";
+import { defaultTickMs } from "#checker/incident/logs/history/timers.ts";
 import { findTermDecreases, type Decrease } from "./member-log.ts";
 import type { LogViolation } from "./violations.ts";
 

@@ -5,10 +5,10 @@
 
 import { memoizeByObject } from "#model/memoize.ts";
 import { isLeaderMessageType } from "#traces/format/election-events.ts";
-import type { MemberHistory, RaftLogLine } from "#traces/logs/history/history.ts";
-import { noMemberId } from "#traces/logs/history/identifiers.ts";
-import { processOf } from "#traces/logs/history/settings.ts";
-import { toComparableVersion } from "#traces/logs/history/versions.ts";
+import type { MemberHistory, RaftLogLine } from "#checker/incident/logs/history/history.ts";
+import { noMemberId } from "#checker/incident/logs/history/identifiers.ts";
+import { processOf } from "#checker/incident/logs/history/settings.ts";
+import { toComparableVersion } from "#checker/incident/logs/history/versions.ts";
 
 /** A line, and the member that wrote it. */
 export interface LoggedLine {

@@ -7,7 +7,7 @@
  */
 
 import { isCandidateLogStale } from "#traces/format/raft-lines.ts";
-import type { MemberHistory, RaftLogLine } from "#traces/logs/history/history.ts";
+import type { MemberHistory, RaftLogLine } from "#checker/incident/logs/history/history.ts";
 import { createViolation, type LogViolation, type NameOf } from "./violations.ts";
 
 /** @param persisted - The member's lines, without those that a restart may have undone. */

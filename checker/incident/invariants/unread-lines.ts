@@ -9,8 +9,8 @@
  */
 
 import type { ParsedRaftLine } from "#traces/format/raft-lines.ts";
-import type { LogLine } from "#traces/logs/history/history.ts";
-import type { LogRecord } from "#traces/logs/parse/record.ts";
+import type { LogLine } from "#checker/incident/logs/history/history.ts";
+import type { LogRecord } from "#checker/incident/logs/parse/record.ts";
 
 export const unreadRaftKinds: ReadonlySet<ParsedRaftLine["kind"]> = new Set([
   // Refused requests of clients

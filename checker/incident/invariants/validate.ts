@@ -2,9 +2,9 @@
 
 import { compact, sumBy } from "es-toolkit";
 
-import type { LogHistory, Reset } from "#traces/logs/history/history.ts";
-import { describeReset } from "#traces/logs/parse/reset.ts";
-import type { LogValidationReport } from "#traces/logs/validation-report.ts";
+import type { LogHistory, Reset } from "#checker/incident/logs/history/history.ts";
+import { describeReset } from "#checker/incident/logs/parse/reset.ts";
+import type { LogValidationReport } from "#traces/format/validation-report.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { quorateVersion } from "#traces/util/version.ts";

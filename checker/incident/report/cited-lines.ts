@@ -9,8 +9,9 @@ import { createContext } from "preact";
 
 import type { Statement } from "#checker/incident/schema.ts";
 import { listInputPaths } from "#checker/incident/wording/explanation.ts";
-import { identifyLocation, type LogHistory } from "#traces/logs/history/history.ts";
-import { formatTimeOfDay } from "#traces/logs/history/timestamps.ts";
+import type { LogHistory } from "#checker/incident/logs/history/history.ts";
+import { identifyLocation } from "#traces/files/location.ts";
+import { formatTimeOfDay } from "#checker/incident/logs/history/timestamps.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
 import { hideLocalPaths } from "#traces/util/files.ts";
 

@@ -3,7 +3,7 @@
 import { citeLines } from "#checker/incident/wording/statement.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { parseRaftLine } from "#traces/format/raft-lines.ts";
-import type { SourceLocation } from "#traces/logs/history/history.ts";
+import type { SourceLocation } from "#traces/files/location.ts";
 import { listEvents } from "#traces/render/counterexample.ts";
 import { getTraceTimeline } from "#traces/render/html/page-data.ts";
 import { formatStepUrlHash, Prose, renderLink } from "#traces/render/html/page-helpers.tsx";

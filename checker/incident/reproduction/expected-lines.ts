@@ -1,8 +1,8 @@
 /** Selects the log lines that a trace must print, and compares the model's events with them. */
 
 import type { ParsedRaftLine } from "#traces/format/raft-lines.ts";
-import type { MemberHistory, RaftLogLine } from "#traces/logs/history/history.ts";
-import { noMemberId } from "#traces/logs/history/identifiers.ts";
+import type { MemberHistory, RaftLogLine } from "#checker/incident/logs/history/history.ts";
+import { noMemberId } from "#checker/incident/logs/history/identifiers.ts";
 import type { RaftEvent } from "#model/raft/events.ts";
 
 /** The fields that several kinds of line have. Members are given by their hexadecimal IDs. */

@@ -15,7 +15,7 @@ import { isUndefined, maxBy, omitBy } from "es-toolkit";
 import type { InitialMemberSpec } from "#model/cluster/scenarios/scenarios.ts";
 import { noNode } from "#model/raft/ids.ts";
 import { isLeaderMessageType } from "#traces/format/election-events.ts";
-import { noMemberId } from "#traces/logs/history/identifiers.ts";
+import { noMemberId } from "#checker/incident/logs/history/identifiers.ts";
 import {
   beginsMidElection,
   findMemberRestartedInEpisode,

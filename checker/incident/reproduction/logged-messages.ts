@@ -7,7 +7,7 @@
  * Only vote requests are also logged by their senders.
  */
 
-import { readReceipt } from "#traces/logs/history/message-edges.ts";
+import { readReceipt } from "#checker/incident/logs/history/message-edges.ts";
 import {
   listEpisodeLines,
   type EpisodeLine,

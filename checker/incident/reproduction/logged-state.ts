@@ -1,6 +1,6 @@
 /** Follows a member's term, vote and leader through its lines, to know its state when an episode begins. */
 
-import { noMemberId } from "#traces/logs/history/identifiers.ts";
+import { noMemberId } from "#checker/incident/logs/history/identifiers.ts";
 import type { LogLineToReproduce } from "./expected-lines.ts";
 
 /**

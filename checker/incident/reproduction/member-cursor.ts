@@ -1,8 +1,8 @@
 /** A position in one member's election and restart lines, while the logs are split into episodes. */
 
-import type { MemberHistory } from "#traces/logs/history/history.ts";
-import { noMemberId } from "#traces/logs/history/identifiers.ts";
-import { namesResponder } from "#traces/logs/history/versions.ts";
+import type { MemberHistory } from "#checker/incident/logs/history/history.ts";
+import { noMemberId } from "#checker/incident/logs/history/identifiers.ts";
+import { namesResponder } from "#checker/incident/logs/history/versions.ts";
 import type { EpisodeLine, EpisodeMember } from "./episodes.ts";
 import { selectLinesToReproduce, type LogLineToReproduce } from "./expected-lines.ts";
 import { applyLine, type LoggedMemberState } from "./logged-state.ts";

@@ -23,7 +23,7 @@ import { stepNode } from "#model/raft/step.ts";
 import { createCluster } from "#model/reductions/compose.ts";
 import type { Trace, TraceStep } from "#traces/format/documents.ts";
 import { createStepRecorder, recordTrace } from "#traces/format/record.ts";
-import { formatTimestamp } from "#traces/logs/history/timestamps.ts";
+import { formatTimestamp } from "#checker/incident/logs/history/timestamps.ts";
 import { formatValue } from "#traces/render/values.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
 import type { LogEpisode } from "./episodes.ts";

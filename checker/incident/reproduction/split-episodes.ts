@@ -10,9 +10,9 @@
  *   the very one that had none. A restart during an outage is part of that outage's episode.
  */
 
-import type { CausallyOrderedEvents } from "#traces/logs/history/causal-order.ts";
-import type { LogHistory } from "#traces/logs/history/history.ts";
-import { isMemberId, noMemberId } from "#traces/logs/history/identifiers.ts";
+import type { CausallyOrderedEvents } from "#checker/incident/logs/history/causal-order.ts";
+import type { LogHistory } from "#checker/incident/logs/history/history.ts";
+import { isMemberId, noMemberId } from "#checker/incident/logs/history/identifiers.ts";
 import {
   findMemberRestartedInEpisode,
   listEpisodeLines,

@@ -15,7 +15,11 @@ import { isSilenceOf } from "#checker/incident/explain/evidence.ts";
 import { selectFacts, sliceByTime } from "#checker/incident/explain/facts.ts";
 import { resolveSettings, type Difference } from "#checker/incident/explain/settings.ts";
 import type { Statement } from "#checker/incident/schema.ts";
-import type { LoggedServerSettings, LogLine, MemberHistory } from "#traces/logs/history/history.ts";
+import type {
+  LoggedServerSettings,
+  LogLine,
+  MemberHistory,
+} from "#checker/incident/logs/history/history.ts";
 import { formatDuration, formatList } from "#traces/util/format.ts";
 import { describeReports } from "./connections.ts";
 import { citeFacts, citeLines, formatAtTime, formatMembers, formatStall } from "./statement.ts";

@@ -11,13 +11,17 @@ import { leaveNoQuorum, type Logs } from "#checker/incident/explain/logs.ts";
 import { findInitialLeader, type Outage } from "#checker/incident/explain/outage.ts";
 import { maxLinesInStep, readFormerLeader } from "#checker/incident/explain/read-facts.ts";
 import type { Statement } from "#checker/incident/schema.ts";
-import type { LogHistory, MemberHistory, RaftLogLine } from "#traces/logs/history/history.ts";
+import type {
+  LogHistory,
+  MemberHistory,
+  RaftLogLine,
+} from "#checker/incident/logs/history/history.ts";
 import {
   findUnloggedMessage,
   listFilteredMembers,
   listTermJumps,
   midStepKinds,
-} from "#traces/logs/history/missing-lines.ts";
+} from "#checker/incident/logs/history/missing-lines.ts";
 import { formatList } from "#traces/util/format.ts";
 import { citeFacts, citeLines, formatMembers } from "./statement.ts";
 import { readAddedMember } from "./unexplained.ts";

@@ -9,8 +9,8 @@ import { listEpisodeLines, minTraceMembers } from "#checker/incident/reproductio
 import type { Statement } from "#checker/incident/schema.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { maxClusterSize } from "#traces/format/model-schema.ts";
-import type { ResolvedTimers } from "#traces/logs/history/timers.ts";
-import { formatTimeOfDay } from "#traces/logs/history/timestamps.ts";
+import type { ResolvedTimers } from "#checker/incident/logs/history/timers.ts";
+import { formatTimeOfDay } from "#checker/incident/logs/history/timestamps.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
 import { formatCountWithNoun, formatDuration, formatList } from "#traces/util/format.ts";
 import { citeLines } from "./statement.ts";

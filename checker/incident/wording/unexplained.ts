@@ -13,8 +13,8 @@ import { compact, uniqBy } from "es-toolkit";
 import type { Logs } from "#checker/incident/explain/logs.ts";
 import type { LogViolation } from "#checker/incident/invariants/violations.ts";
 import type { Statement } from "#checker/incident/schema.ts";
-import type { LogHistory, LogLine, MemberHistory } from "#traces/logs/history/history.ts";
-import { describeReset } from "#traces/logs/parse/reset.ts";
+import type { LogHistory, LogLine, MemberHistory } from "#checker/incident/logs/history/history.ts";
+import { describeReset } from "#checker/incident/logs/parse/reset.ts";
 import { citeLines } from "./statement.ts";
 
 export const recoveryGuideLink = {

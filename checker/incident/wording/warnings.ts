@@ -17,14 +17,10 @@ import {
 import type { Logs } from "#checker/incident/explain/logs.ts";
 import type { Outage } from "#checker/incident/explain/outage.ts";
 import type { Statement } from "#checker/incident/schema.ts";
-import {
-  identifyLocation,
-  type MemberHistory,
-  type SourceLocation,
-  type UnattributedLine,
-} from "#traces/logs/history/history.ts";
-import { formatTimeOfDay } from "#traces/logs/history/timestamps.ts";
-import { shortenMessage } from "#traces/logs/parse/server-warnings.ts";
+import type { MemberHistory, UnattributedLine } from "#checker/incident/logs/history/history.ts";
+import { identifyLocation, type SourceLocation } from "#traces/files/location.ts";
+import { formatTimeOfDay } from "#checker/incident/logs/history/timestamps.ts";
+import { shortenMessage } from "#checker/incident/logs/parse/server-warnings.ts";
 import { formatDuration, formatTimesOccurred } from "#traces/util/format.ts";
 import { describeStalls, listReportsAround } from "./circumstances.ts";
 import { describeReports, isAboutExit, type Report } from "./connections.ts";

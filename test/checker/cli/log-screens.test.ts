@@ -8,7 +8,7 @@ import { terminalColors } from "#checker/cli/output/terminal.ts";
 import { formatReportNote, formatValidationReport } from "#checker/cli/output/validation-report.ts";
 import type { IncidentReport, OutageSummary, RemedyTable } from "#checker/incident/schema.ts";
 import { recoveryGuideLink } from "#checker/incident/wording/unexplained.ts";
-import type { LogValidationReport } from "#traces/logs/validation-report.ts";
+import type { LogValidationReport } from "#traces/format/validation-report.ts";
 
 const say = (text: string, ...lines: number[]) => ({
   text,

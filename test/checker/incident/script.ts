@@ -2,7 +2,7 @@
 
 import { sortBy } from "es-toolkit";
 
-import { formatCapnslogLines } from "#test/traces/logs/parse/fixtures.ts";
+import { formatCapnslogLines } from "#test/checker/incident/logs/parse/fixtures.ts";
 
 export type Step = readonly [seconds: number, member: string, lines: readonly string[]];
 

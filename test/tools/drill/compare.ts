@@ -6,7 +6,7 @@ import { countBy, mean, sumBy } from "es-toolkit";
 
 import { simulateRecovery } from "#test/checker/methods/simulation/simulate.support.ts";
 import { buildModelSetup } from "#test/support/model.ts";
-import { selectVariantForEtcdVersion } from "#traces/logs/history/versions.ts";
+import { selectVariantForEtcdVersion } from "#checker/incident/logs/history/versions.ts";
 import { memberNames, type EtcdServerSettings } from "./cluster.ts";
 import { runKsTest, type TickDistribution } from "./ks-test.ts";
 import type { RejoinBatch, RejoinRun } from "./rejoin.ts";

@@ -7,7 +7,7 @@ import { parseDocument, parseTraceDocument, type DocumentSchema } from "#traces/
 import type { Result } from "#traces/util/result.ts";
 import { checkReportSchema } from "#checker/check/report/schema.ts";
 import { variantFileSchema, scenarioFileSchema } from "#traces/format/input-files.ts";
-import { logValidationReportSchema } from "#traces/logs/validation-report.ts";
+import { logValidationReportSchema } from "#traces/format/validation-report.ts";
 import { linearizabilityReportSchema } from "#checker/jepsen/schema.ts";
 import { savedRunSchema } from "#checker/adapters/failures/saved-run.ts";
 import { testReportSchema } from "#checker/adapters/report/schema.ts";

@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import { analyzeLogs } from "#checker/incident/explain/analysis.ts";
 import { prepareLogs } from "#checker/incident/explain/logs.ts";
 import { campaign, depose, start, writeLogs, type Step } from "#test/checker/incident/script.ts";
-import { readLogs } from "#traces/logs/parse/read-logs.ts";
+import { readLogs } from "#checker/incident/logs/parse/read-logs.ts";
 
 const read = (...steps: Step[]) => readLogs(writeLogs(...steps));
 const lead = (term: number) => [`$ became leader at term ${term}`];

@@ -9,7 +9,7 @@ import type { Fact } from "#checker/incident/explain/facts.ts";
 import { createSeededRandom } from "#test/support/random-walks.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
 import { extendedTest, selectBySuite } from "#test/support/suite.ts";
-import { readLogs } from "#traces/logs/parse/read-logs.ts";
+import { readLogs } from "#checker/incident/logs/parse/read-logs.ts";
 
 const timers = { heartbeatInterval: 100, electionTick: 5 };
 

@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 
 import { prepareLogs } from "#checker/incident/explain/logs.ts";
 import { depose, hear, start, stop, writeLogs, type Step } from "#test/checker/incident/script.ts";
-import { readLogs } from "#traces/logs/parse/read-logs.ts";
+import { readLogs } from "#checker/incident/logs/parse/read-logs.ts";
 
 const reject = (type: string, index: number, vote: string) =>
   `$ [logterm: 2, index: 9, vote: ${vote}] rejected ${type} from $c [logterm: 2, index: ${index}] at term 3`;

@@ -18,8 +18,8 @@ import {
   parseTimeline,
   timeOut,
 } from "#test/checker/incident/timeline.ts";
-import * as loggedTimers from "#traces/logs/history/timers.ts";
-import { readLogs } from "#traces/logs/parse/read-logs.ts";
+import * as loggedTimers from "#checker/incident/logs/history/timers.ts";
+import { readLogs } from "#checker/incident/logs/parse/read-logs.ts";
 
 function createSettings(ofA: object, ofC: object, ofB: object = { electionMs: null }): Settings {
   const defaults = { electionMs: 1000, heartbeatMs: 100, preVote: null, tickAdvance: null };

@@ -11,7 +11,11 @@ import { Random } from "#checker/methods/random.ts";
 import { readLogHistoryOrThrow } from "#test/checker/incident/helpers.ts";
 import { readRecordedClusterRuns } from "#test/support/recorded-clusters.ts";
 import { extendedTest, slowTest } from "#test/support/suite.ts";
-import type { LogHistory, MemberHistory, RaftLogLine } from "#traces/logs/history/history.ts";
+import type {
+  LogHistory,
+  MemberHistory,
+  RaftLogLine,
+} from "#checker/incident/logs/history/history.ts";
 import { generateRandomClusterLogs } from "./random-history.ts";
 
 type Transform = (raft: readonly RaftLogLine[], random: () => number) => readonly RaftLogLine[];

@@ -13,7 +13,7 @@ import { validateFiles } from "#checker/cli/commands/validate-run.ts";
 import { parseDocument } from "#traces/format/read.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { findRecording } from "#test/checker/incident/helpers.ts";
-import { logValidationReportSchema } from "#traces/logs/validation-report.ts";
+import { logValidationReportSchema } from "#traces/format/validation-report.ts";
 
 const incident = join(dirname(fileURLToPath(import.meta.url)), "incident.txt");
 const options: ValidateLogsCommandOptions = {

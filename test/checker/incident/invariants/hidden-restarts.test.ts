@@ -15,7 +15,7 @@ import {
   writeLogs,
   type Step,
 } from "#test/checker/incident/script.ts";
-import { readLogs } from "#traces/logs/parse/read-logs.ts";
+import { readLogs } from "#checker/incident/logs/parse/read-logs.ts";
 
 const voteForB =
   "$ [logterm: 1, index: 3, vote: 0] cast MsgVote for $b [logterm: 1, index: 3] at term 3";

@@ -12,8 +12,8 @@ import { runQuorate } from "#test/checker/cli/in-process.ts";
 import { validate } from "#checker/api.ts";
 import { extendedTest, slowTest } from "#test/support/suite.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
-import { readHistoryFromTexts } from "#test/traces/logs/parse/fixtures.ts";
-import { collectingAdvice } from "#traces/logs/parse/errors.ts";
+import { readHistoryFromTexts } from "#test/checker/incident/logs/parse/fixtures.ts";
+import { collectingAdvice } from "#checker/incident/logs/parse/errors.ts";
 
 const [a, b] = ["aaaaaaaaaaaaaaaa", "bbbbbbbbbbbbbbbb"];
 const slowDisk = "W | wal: sync duration of 1.2s, expected less than 1s";

@@ -13,7 +13,7 @@ import { getVariantByName } from "#test/checker/incident/helpers.ts";
 import { stepOrDefer } from "#test/support/deferring-step.ts";
 import { createMutantStep } from "#test/support/mutants.ts";
 import { formatRaftEventAsLogLine, parseRaftLine } from "#traces/format/raft-lines.ts";
-import type { LogHistory, RaftLogLine } from "#traces/logs/history/history.ts";
+import type { LogHistory, RaftLogLine } from "#checker/incident/logs/history/history.ts";
 
 const ids = ["a1", "b2", "c3", "d4", "e5"];
 const electionTick = 5;

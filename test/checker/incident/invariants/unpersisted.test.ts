@@ -7,7 +7,10 @@ import { expect, test } from "vitest";
 
 import { findInvariantViolationsInLogs } from "#checker/incident/invariants/log-invariants.ts";
 import { validateLogs } from "#checker/incident/invariants/validate.ts";
-import { readHistoryFromTexts, sampleMemberId } from "#test/traces/logs/parse/fixtures.ts";
+import {
+  readHistoryFromTexts,
+  sampleMemberId,
+} from "#test/checker/incident/logs/parse/fixtures.ts";
 
 const peerId = "b1b2c3d4e5f60718";
 

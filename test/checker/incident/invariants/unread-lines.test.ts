@@ -11,8 +11,8 @@ import {
 import { slowTest } from "#test/support/suite.ts";
 import { readCorpus } from "#test/tools/incidents/corpus.ts";
 import type { ParsedRaftLine } from "#traces/format/raft-lines.ts";
-import type { LogHistory, LogLine, RaftLogLine } from "#traces/logs/history/history.ts";
-import { readLogs } from "#traces/logs/parse/read-logs.ts";
+import type { LogHistory, LogLine, RaftLogLine } from "#checker/incident/logs/history/history.ts";
+import { readLogs } from "#checker/incident/logs/parse/read-logs.ts";
 import { generateRandomClusterLogs } from "./random-history.ts";
 
 /** Some of these violate an invariant, so that there are findings that a line could change. */

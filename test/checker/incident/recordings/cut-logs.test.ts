@@ -7,7 +7,7 @@ import { listCauses } from "#checker/incident/wording/explanation.ts";
 import { explainLogs, findSituation } from "#test/checker/incident/helpers.ts";
 import { readCorpus } from "#test/tools/incidents/corpus.ts";
 import { scoreInput } from "#test/tools/incidents/score.ts";
-import { readLogs } from "#traces/logs/parse/read-logs.ts";
+import { readLogs } from "#checker/incident/logs/parse/read-logs.ts";
 
 const validateSituation = async (name: string) => validateLogs(await readLogs(findSituation(name)));
 

@@ -17,8 +17,8 @@ import { readRecordedClusterRuns } from "#test/support/recorded-clusters.ts";
 import { extendedTest, slowTest } from "#test/support/suite.ts";
 import { readCorpus } from "#test/tools/incidents/corpus.ts";
 import type { RecordedLogFile } from "#test/tools/incidents/recording.ts";
-import { UnreadableLogsError } from "#traces/logs/parse/errors.ts";
-import { readLogs } from "#traces/logs/parse/read-logs.ts";
+import { UnreadableLogsError } from "#checker/incident/logs/parse/errors.ts";
+import { readLogs } from "#checker/incident/logs/parse/read-logs.ts";
 
 async function summarize(logs: readonly RecordedLogFile[]): Promise<string> {
   try {

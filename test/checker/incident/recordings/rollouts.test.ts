@@ -18,7 +18,7 @@ import { composeAdvice, hasPreVoteEverywhere } from "#checker/incident/wording/f
 import { describeRemedies } from "#checker/incident/wording/remedies.ts";
 import { findSituation } from "#test/checker/incident/helpers.ts";
 import { slowTest } from "#test/support/suite.ts";
-import { readLogs } from "#traces/logs/parse/read-logs.ts";
+import { readLogs } from "#checker/incident/logs/parse/read-logs.ts";
 
 const table = readFileSync(new URL("rollouts.csv", import.meta.url), "utf8");
 const [, ...lines] = table.trim().split("\n");

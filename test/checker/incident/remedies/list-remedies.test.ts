@@ -10,8 +10,8 @@ import { listRemedies } from "#checker/incident/remedies/list-remedies.ts";
 import { findSituation } from "#test/checker/incident/helpers.ts";
 import { extendedTest, slowTest } from "#test/support/suite.ts";
 import { toScenarioFile } from "#traces/format/scenario-file.ts";
-import type { LogSource } from "#traces/logs/files/sources.ts";
-import { readLogs } from "#traces/logs/parse/read-logs.ts";
+import type { LogSource } from "#traces/files/sources.ts";
+import { readLogs } from "#checker/incident/logs/parse/read-logs.ts";
 import { resolvePackageFile } from "#traces/util/package-files.ts";
 
 const example = readFileSync(resolvePackageFile("traces/examples/incident.txt"), "utf8");

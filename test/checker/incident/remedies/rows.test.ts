@@ -22,7 +22,7 @@ import {
   writeLogs,
   type Step,
 } from "#test/checker/incident/script.ts";
-import { readLogs } from "#traces/logs/parse/read-logs.ts";
+import { readLogs } from "#checker/incident/logs/parse/read-logs.ts";
 
 const rejoin: Step[] = [
   campaign(10, "c", 3),

@@ -7,7 +7,7 @@ import { expect } from "vitest";
 import { replay } from "#checker/api.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { parseTraceDocument } from "#traces/format/read.ts";
-import type { LogHistory } from "#traces/logs/history/history.ts";
+import type { LogHistory } from "#checker/incident/logs/history/history.ts";
 
 /**
  * Asserts that a trace replays, that its members tick at regular intervals, and that it prints each

@@ -3,7 +3,10 @@
 import { expect, test } from "vitest";
 
 import { listEpisodes } from "#test/checker/incident/helpers.ts";
-import { formatCapnslogLines, readHistoryFromTexts } from "#test/traces/logs/parse/fixtures.ts";
+import {
+  formatCapnslogLines,
+  readHistoryFromTexts,
+} from "#test/checker/incident/logs/parse/fixtures.ts";
 
 test("a member that the logs never mention does not get the ID of another", async () => {
   const history = await readHistoryFromTexts({

@@ -9,7 +9,7 @@ import { Limits } from "#checker/core/explore/limits.ts";
 import { explainIncident } from "#checker/incident/incident.ts";
 import { slowTest } from "#test/support/suite.ts";
 import { readCorpus } from "#test/tools/incidents/corpus.ts";
-import { readLogs } from "#traces/logs/parse/read-logs.ts";
+import { readLogs } from "#checker/incident/logs/parse/read-logs.ts";
 import { assertTraceMatchesLogs } from "./matching.ts";
 
 slowTest("two of five are cut off under writes, and the leader keeps its office", async () => {

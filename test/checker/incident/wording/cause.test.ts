@@ -16,7 +16,7 @@ import {
   handOver,
   timeOut,
 } from "#test/checker/incident/timeline.ts";
-import type { MemberHistory } from "#traces/logs/history/history.ts";
+import type { MemberHistory } from "#checker/incident/logs/history/history.ts";
 import { createLine, showWithLines } from "./helpers.ts";
 
 test.for<[string, string, number[]]>([

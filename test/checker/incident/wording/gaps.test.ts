@@ -8,7 +8,7 @@ import {
   listUnreadInput,
 } from "#checker/incident/wording/gaps.ts";
 import { parseTimeline } from "#test/checker/incident/timeline.ts";
-import type { LogHistory } from "#traces/logs/history/history.ts";
+import type { LogHistory } from "#checker/incident/logs/history/history.ts";
 import { createLine, showWithLines } from "./helpers.ts";
 
 const whole = { file: "a.log", hasInfoLevel: true, cutLines: 0 };

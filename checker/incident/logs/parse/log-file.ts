@@ -1,0 +1,126 @@
+/**
+ * Reads files into records. A file's rows are restored to whole lines (unwrap/), each line is
+ * parsed (line-parser.ts), and the records of all files share one limit (record-limit.ts).
+ */
+
+import { attempt, attemptAsync, compact, sortBy } from "es-toolkit";
+
+import { readRows, type Row } from "#traces/files/rows.ts";
+import type { StreamedLogFile } from "#traces/files/sources.ts";
+import { NotALogError, NotTextError } from "#traces/files/text.ts";
+import { describeSystemError, formatWithThousandsSeparators } from "#traces/util/format.ts";
+import { LineParser } from "./line-parser.ts";
+import type { RecordLimit } from "./record-limit.ts";
+import type { LogRecord, ParsedLogFile, ReadFailure } from "./record.ts";
+import { orderTiedLines } from "./tied-lines.ts";
+import { Unwrapper } from "./unwrap/unwrap.ts";
+
+/**
+ * Parses files, and keeps as many records as the limit allows. A file that cannot be read to
+ * its end keeps the records before that point.
+ *
+ * @throws UsageError if an export has lost the order of its lines.
+ */
+export async function parseLogFiles(
+  files: readonly StreamedLogFile[],
+  limit: RecordLimit,
+  timeout: AbortSignal,
+): Promise<ParsedLogFile[]> {
+  const readings: FileReading[] = [];
+  for (const file of files) {
+    const parser = new LineParser(file.name, limit.createBuffer());
+    readings.push(await readFile(file, parser, timeout));
+  }
+  // A later file can displace the records of an earlier one, so none is finished before all are read.
+  return readings.map((reading) => finishFile(reading, limit));
+}
+
+interface FileReading {
+  readonly parser: LineParser;
+  readonly rows: number;
+  readonly hasStreams: boolean;
+  readonly readFailure: ReadFailure | null;
+}
+
+const suppressionNotice = /Suppressed \d+ messages from \S{0,100}(?:etcd|k3s|rke2)/;
+
+async function readFile(
+  { chunks }: StreamedLogFile,
+  parser: LineParser,
+  timeout: AbortSignal,
+): Promise<FileReading> {
+  const unwrapper = new Unwrapper((line) => parser.add(line), parser);
+  let rows = 0;
+  let hasSuppression = false;
+  function readRow(row: Row): void {
+    rows = row.number;
+    if (rows <= maxHeaderRows) rejectOtherDocument(row.text);
+    if (!hasSuppression && suppressionNotice.test(row.text)) {
+      hasSuppression = true;
+      parser.addWarning(`the journal has dropped messages at line ${rows}`);
+    }
+    unwrapper.add(row);
+    timeout.throwIfAborted();
+  }
+
+  const [readError] = await attemptAsync(() => readRows(chunks, readRow));
+  const [finishError] = attempt(() => unwrapper.finish());
+  const error =
+    readError !== null && timeout.aborted
+      ? "the time limit was reached"
+      : (readError ?? finishError);
+  const readFailure = error === null ? null : toReadFailure(error);
+  return { parser, rows, hasStreams: unwrapper.hasStreams, readFailure };
+}
+
+/** Our JSON documents state their format within this many rows, and Jepsen names its logger. */
+const maxHeaderRows = 5;
+
+/** These files can quote the lines of logs, but not in their order, so they must not be parsed. */
+function rejectOtherDocument(row: string): void {
+  const format = /"format":\s*"quorate-([a-z]+)/.exec(row)?.[1];
+  if (format === "trace")
+    throw new NotALogError('it is a trace and not a log; "quorate replay" verifies it');
+  if (format !== undefined) throw new NotALogError("it is a document of quorate and not a log");
+  if (/\sjepsen\.(?:cli|core|util|print)(?::| -) /.test(row))
+    throw new NotALogError("it is a log of Jepsen and not of etcd");
+  if (row.startsWith("insertId: "))
+    throw new Error("YAML is not supported; export the logs with gcloud's --format=json");
+}
+
+function toReadFailure(error: unknown): ReadFailure {
+  const reason = describeSystemError(error);
+  if (error instanceof NotALogError) return { kind: "notALog", reason };
+  return { kind: error instanceof NotTextError ? "notText" : "unreadable", reason };
+}
+
+function finishFile(reading: FileReading, { maxRecords }: RecordLimit): ParsedLogFile {
+  const { parser, rows, hasStreams, readFailure } = reading;
+  const { records, showsEtcd, droppedLines, statistics } = parser.finish();
+
+  const warnings = compact([
+    readFailure && `reading stopped before the end of the file (${readFailure.reason})`,
+    ...parser.warnings,
+    parser.partialLines.describe(),
+    droppedLines > 0 && describeDroppedLines(droppedLines, maxRecords),
+  ]);
+  const report = {
+    file: parser.file,
+    lines: rows,
+    cutLines: parser.partialLines.countInner(rows),
+    droppedLines,
+    warnings,
+    ...statistics,
+  };
+  const ordered = orderTiedLines(hasStreams ? mergeStreams(records) : records);
+  return { records: ordered, report, showsEtcd, readFailure };
+}
+
+/** Loki can give one member a stream for each level. Its own time of each line tells how they interleave. */
+const mergeStreams = (records: readonly LogRecord[]): LogRecord[] =>
+  sortBy(records, [({ outerTimestamp, timestamp }) => (outerTimestamp ?? timestamp)?.ms]);
+
+function describeDroppedLines(droppedLines: number, maxRecords: number): string {
+  const [dropped, max] = [droppedLines, maxRecords].map(formatWithThousandsSeparators);
+  return `dropped ${dropped} of its lines, so counts may be too low. quorate keeps at most ${max} relevant lines of all logs together, and no option raises that limit. Give the logs of a shorter period`;
+}
