@@ -23,7 +23,7 @@ import { isChangeInCode } from "./coverage.ts";
 import { codeCoverage, findCulprit, wholeCheck } from "./decide-answer.ts";
 import type { Question } from "./question.ts";
 import type { Result, Row } from "./result.ts";
-import { randomFaults, type Search } from "./searches.ts";
+import { randomFaults, type Search } from "./suite/searches.ts";
 import type { Task } from "./task.ts";
 
 /** A rule as the user has written it, such as "+no-fsync" or "the rule fsync". */

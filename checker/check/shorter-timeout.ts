@@ -16,7 +16,7 @@ import { planCheck, type Plan } from "./plan.ts";
 import { withOptions, type Question } from "./question.ts";
 import type { Row } from "./result.ts";
 import { runCheck } from "./run-plan.ts";
-import { buildAskedSetup } from "./searches.ts";
+import { buildAskedSetup } from "./suite/searches.ts";
 import type { Executor } from "./task.ts";
 
 /** Returns the row of the second check if that fails, and otherwise the given row, with what has held there. */

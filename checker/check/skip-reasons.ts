@@ -11,7 +11,7 @@ import { findTimingConflict } from "#model/cluster/timers/timing.ts";
 import { describeLack, findUnsupportedUse } from "#model/cluster/variants/unsupported.ts";
 import { isRollingRestart } from "#model/cluster/variants/upgrades.ts";
 import type { SkipReason } from "./decide-verdict.ts";
-import type { Search } from "./searches.ts";
+import type { Search } from "./suite/searches.ts";
 
 export const excludesStart = "the module's allowsStart or quorum excludes the initial state";
 

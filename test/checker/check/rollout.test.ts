@@ -13,7 +13,7 @@ import { afterSkippedLivelock } from "#checker/check/decide-verdict.ts";
 import { builtInQueue, nameQueue } from "#checker/check/executors/queue-connection.ts";
 import { readAllResults } from "#checker/check/executors/queue-results.ts";
 import { stateAnswer } from "#checker/check/report/answer.ts";
-import { listRolloutNotes } from "#checker/check/report/rollout-lines.ts";
+import { listRolloutNotes } from "#checker/check/rollout/rollout-lines.ts";
 import { summarizeRow } from "#checker/check/report/json.ts";
 import { countStates } from "#checker/check/report/remarks.ts";
 import type { Result } from "#checker/check/result.ts";

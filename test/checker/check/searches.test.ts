@@ -4,11 +4,11 @@ import { compact } from "es-toolkit";
 import { expect, test } from "vitest";
 
 import type { ScenarioFile } from "#checker/api.ts";
-import { listMemberStates } from "#checker/check/allowed-clusters.ts";
+import { listMemberStates } from "#checker/check/suite/allowed-clusters.ts";
 import type { CheckOptions } from "#checker/check/check-options.ts";
-import * as faults from "#checker/check/everyday-faults.ts";
+import * as faults from "#checker/check/suite/everyday-faults.ts";
 import { createQuestion } from "#checker/check/question.ts";
-import * as searches from "#checker/check/searches.ts";
+import * as searches from "#checker/check/suite/searches.ts";
 import { findSkipReason } from "#checker/check/skip-reasons.ts";
 import { withoutStateSpaceReductions } from "#checker/core/exhaustive/reductions.ts";
 import { toVariant } from "#checker/library/arguments.ts";

@@ -3,7 +3,7 @@
 import { uniq } from "es-toolkit";
 import { expect, test } from "vitest";
 
-import { listRolloutNotes } from "#checker/check/report/rollout-lines.ts";
+import { listRolloutNotes } from "#checker/check/rollout/rollout-lines.ts";
 import { toVariant, type ModelConfig } from "#checker/library/arguments.ts";
 import { termByTermFeatures } from "#checker/methods/proofs/any-network/term-by-term-proof.ts";
 import { untimedFeatures } from "#checker/methods/proofs/untimed/model.ts";

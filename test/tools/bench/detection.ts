@@ -1,6 +1,6 @@
 /**
  * Measures which search of the suite finds each known bug, and at what cost. The order of
- * checker/check/suite.ts rests on these numbers. A line is printed as soon as a module is done:
+ * checker/check/suite/suite.ts rests on these numbers. A line is printed as soon as a module is done:
  *
  *     | fail/unsafe/early-commit.mjs | 41 | fail | random-faults/3 | quick | 1204 | 0.2 | 0.2 | LogMatching |
  *

@@ -7,7 +7,7 @@ import { expect, test } from "vitest";
 import type { VariantFile } from "#checker/api.ts";
 import type { CheckOptions } from "#checker/check/check-options.ts";
 import { stateAnswer } from "#checker/check/report/answer.ts";
-import { buildAskedSetup } from "#checker/check/searches.ts";
+import { buildAskedSetup } from "#checker/check/suite/searches.ts";
 import type { Task } from "#checker/check/task.ts";
 import { replay, parseTrace } from "#checker/library/traces.ts";
 import { buildRollout } from "#checker/options/build-rollout.ts";

@@ -40,8 +40,8 @@ import {
   writeInAnyMixture,
   writeInPair,
 } from "./everyday-faults.ts";
-import { rejoinAfterRollout } from "./plan-rollout.ts";
-import { isAboutOneScenario, type Question } from "./question.ts";
+import { rejoinAfterRollout } from "#checker/check/rollout/plan-rollout.ts";
+import { isAboutOneScenario, type Question } from "#checker/check/question.ts";
 import {
   faultsThenRecovery,
   anyNetwork,
@@ -69,7 +69,7 @@ import {
   withSkipReason,
   type SearchLister,
 } from "./searches.ts";
-import { policies, type Policy } from "./policy.ts";
+import { policies, type Policy } from "#checker/check/policy.ts";
 
 export type Line = readonly [searches: SearchLister, properties: readonly string[], policy: Policy];
 

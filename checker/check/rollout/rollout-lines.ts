@@ -11,8 +11,8 @@
 import { compact, difference, partition, sumBy, union, uniq, uniqBy } from "es-toolkit";
 
 import { formatBounds } from "#checker/check/bounds.ts";
-import { rolloutIds } from "#checker/check/everyday-faults.ts";
-import { leftBehindId } from "#checker/check/plan-rollout.ts";
+import { rolloutIds } from "#checker/check/suite/everyday-faults.ts";
+import { leftBehindId } from "./plan-rollout.ts";
 import { isAboutSafety, type Result, type Row } from "#checker/check/result.ts";
 import { findPremise } from "#checker/core/properties/implications.ts";
 import { eventuallyCommitted } from "#checker/core/properties/progress-properties.ts";
@@ -26,7 +26,7 @@ import {
   formatList,
   formatWithThousandsSeparators,
 } from "#traces/util/format.ts";
-import { selectWeakest } from "./table.ts";
+import { selectWeakest } from "#checker/check/report/table.ts";
 
 /** Returns the subject of the first line, if a result prevents a PASS. */
 export function nameBlamed({ from, to }: Rollout, culprit: Result): string {

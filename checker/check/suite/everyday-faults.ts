@@ -29,7 +29,7 @@ import type { VersionRules } from "#model/raft/rules.ts";
 import type { ScenarioFile, ScenarioFileMember } from "#traces/format/input-files.ts";
 import { formatList } from "#traces/util/format.ts";
 import { isAllowed, listAllowedSizes, usualSize } from "./allowed-clusters.ts";
-import type { Question } from "./question.ts";
+import type { Question } from "#checker/check/question.ts";
 import {
   buildSuiteSetup,
   upTo,
@@ -37,7 +37,7 @@ import {
   type Search,
   type SearchLister,
 } from "./searches.ts";
-import { excludesStart } from "./skip-reasons.ts";
+import { excludesStart } from "#checker/check/skip-reasons.ts";
 
 interface Fault {
   readonly id: string;

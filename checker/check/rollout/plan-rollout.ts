@@ -15,12 +15,12 @@ import { formatOptionName, scenarioOptionNames } from "#checker/options/schema.t
 import { findModule } from "#model/cluster/variants/variant-modules.ts";
 import { formatList } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import { listMemberStates } from "./allowed-clusters.ts";
-import { leaderLast } from "./everyday-faults.ts";
-import type { Question } from "./question.ts";
-import type { Row, SearchName } from "./result.ts";
-import { shortRejoin, type SearchLister } from "./searches.ts";
-import type { Task } from "./task.ts";
+import { listMemberStates } from "#checker/check/suite/allowed-clusters.ts";
+import { leaderLast } from "#checker/check/suite/everyday-faults.ts";
+import type { Question } from "#checker/check/question.ts";
+import type { Row, SearchName } from "#checker/check/result.ts";
+import { shortRejoin, type SearchLister } from "#checker/check/suite/searches.ts";
+import type { Task } from "#checker/check/task.ts";
 
 /** Returns the question about the new variant alone. */
 export const askAboutNew = (question: Question): Question => ({

@@ -37,10 +37,10 @@ import { mayLoseWrites } from "#model/raft/disk.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { selectAllowedSetup, selectArrangement, selectSampledSizes } from "./allowed-clusters.ts";
-import type { SkipReason } from "./decide-verdict.ts";
-import { isAboutOneScenario, type Question } from "./question.ts";
-import type { SearchName } from "./result.ts";
-import type { Task } from "./task.ts";
+import type { SkipReason } from "#checker/check/decide-verdict.ts";
+import { isAboutOneScenario, type Question } from "#checker/check/question.ts";
+import type { SearchName } from "#checker/check/result.ts";
+import type { Task } from "#checker/check/task.ts";
 
 export interface Search extends Pick<Task, "scope" | "setup" | "maxStates" | "tolerates"> {
   readonly name: SearchName;
