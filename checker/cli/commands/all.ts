@@ -1,4 +1,5 @@
 import { addCheckCommand } from "./check.ts";
+import { addExampleCommand } from "./example.ts";
 import { addExportCommand } from "./export.ts";
 import { addIncidentCommand } from "./incident.ts";
 import { addListCommand } from "./list.ts";
@@ -18,5 +19,6 @@ export const commands = [
   addReplayCommand,
   addExportCommand,
   addListCommand,
+  addExampleCommand,
   addWorkerCommand,
 ];
