@@ -29,9 +29,9 @@ export function recordRun(run: Run): RunRecord {
 }
 
 function recordStep(step: Step, observations: readonly Observation[], run: Run): SavedStep {
-  const { id, op, member, seed, arg, message: name } = step;
+  const { id, op, member, seed, arg, job, message: name } = step;
   const outcomes = listOutcomes(observations);
-  if (name === undefined) return { id, op, member, seed, arg, outcomes };
+  if (name === undefined) return dropAbsent({ id, op, member, seed, arg, job, outcomes });
 
   // A delivery that ends in a panic has no observation. If the adapter has died, its cause may have none either.
   const delivered =
@@ -43,7 +43,8 @@ function recordStep(step: Step, observations: readonly Observation[], run: Run):
 
 const nameOf = (message: Message) => pick(message, ["from", "type", "cause", "nth"]);
 
-const noteOf = ({ note }: Message): string | undefined => (note ? toPlainLine(note) : undefined);
+const noteOf = ({ note }: Pick<Message, "note">): string | undefined =>
+  note ? toPlainLine(note) : undefined;
 
 /** Merges the answers that each member gave within one step. */
 function listOutcomes(observations: readonly Observation[]): Outcome[] {
@@ -56,6 +57,7 @@ function listOutcomes(observations: readonly Observation[]): Outcome[] {
         sent: sent.map((each) => dropAbsent({ to: each.to, type: each.type, note: noteOf(each) })),
         acked: own.flatMap(({ clientEvents }) => clientEvents.acked ?? []),
         refused: own.flatMap(({ clientEvents }) => clientEvents.refused ?? []),
+        unknown: own.flatMap(({ clientEvents }) => clientEvents.unknown ?? []),
         reads: own.flatMap(({ clientEvents }) => clientEvents.reads ?? []),
       };
       return dropAbsent({
@@ -67,9 +69,21 @@ function listOutcomes(observations: readonly Observation[]): Outcome[] {
   );
 }
 
-function recordState({ isLeader, applied, term, log, commit, voters }: MemberState): SavedState {
-  const logFields = { first: log?.first, log: log?.terms };
-  return dropAbsent({ leader: isLeader, applied, term, ...logFields, commit, voters });
+function recordState(state: MemberState): SavedState {
+  const jobs = state.jobs.map((job) =>
+    dropAbsent({ ...pick(job, ["kind", "cause", "nth"]), note: noteOf(job) }),
+  );
+  return dropAbsent({
+    leader: state.isLeader,
+    ...pick(state, ["applied", "term"]),
+    first: state.log?.first,
+    log: state.log?.terms,
+    ...pick(state, ["commit", "voters", "outgoing", "learners", "vote"]),
+    candidate: state.isCandidate || undefined,
+    stopped: state.isStopped || undefined,
+    jobs: jobs.length > 0 ? jobs : undefined,
+    note: noteOf(state),
+  });
 }
 
 function recordRecovery(
@@ -167,6 +181,10 @@ function flatten({ state, sent = [], acked = [], refused = [], reads = [] }: Out
     reads: reads.map((read) => read.join(":")).sort(),
     ...state,
     voters: state?.voters?.toSorted(),
+    outgoing: state?.outgoing?.toSorted(),
+    learners: state?.learners?.toSorted(),
+    jobs: state?.jobs?.map(({ kind }) => kind),
+    note: undefined,
   };
   return fields;
 }

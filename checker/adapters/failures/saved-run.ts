@@ -3,9 +3,10 @@
 import Type from "typebox";
 
 import {
-  helloSchema,
+  jobKindSchema,
   maxMembers,
   memberSchema,
+  savedHelloSchema,
   seedSchema,
 } from "#checker/adapters/protocol/schema.ts";
 import { propertyNames } from "#checker/adapters/run/properties.ts";
@@ -24,6 +25,8 @@ const integersSchema = Type.Array(Type.Integer());
 const optionalText = Type.Optional(singleLineTextSchema);
 export const propertySchema = stringEnum(...propertyNames);
 
+const jobNameFields = { kind: jobKindSchema, cause: countSchema, nth: countSchema };
+
 /** The fields of an answer that describe its member. */
 const stateSchema = strictObject({
   leader: Type.Boolean(),
@@ -33,6 +36,14 @@ const stateSchema = strictObject({
   log: Type.Optional(integersSchema),
   commit: Type.Optional(Type.Integer()),
   voters: Type.Optional(integersSchema),
+  outgoing: Type.Optional(integersSchema),
+  learners: Type.Optional(integersSchema),
+  vote: Type.Optional(Type.Integer()),
+  /** The fields from here on are left out while they are false or empty. */
+  candidate: Type.Optional(Type.Boolean()),
+  stopped: Type.Optional(Type.Boolean()),
+  jobs: Type.Optional(Type.Array(strictObject({ ...jobNameFields, note: optionalText }))),
+  note: optionalText,
 });
 export type SavedState = InferReadonly<typeof stateSchema>;
 
@@ -45,6 +56,7 @@ const outcomeSchema = strictObject({
   sent: Type.Optional(Type.Array(strictObject(sentFields))),
   acked: Type.Optional(integersSchema),
   refused: Type.Optional(integersSchema),
+  unknown: Type.Optional(integersSchema),
   reads: Type.Optional(Type.Array(integersSchema)),
 });
 export type Outcome = InferReadonly<typeof outcomeSchema>;
@@ -64,6 +76,7 @@ const stepSchema = strictObject({
       note: optionalText,
     }),
   ),
+  job: Type.Optional(strictObject(jobNameFields)),
   outcomes: Type.Array(outcomeSchema),
 });
 export type SavedStep = InferReadonly<typeof stepSchema>;
@@ -97,7 +110,7 @@ export const savedRunSchema = createDocumentSchema(
     isShrunk: Type.Boolean(),
     /** The adapter's command. It is only ever shown and compared. */
     command: Type.Array(Type.String()),
-    hello: helloSchema,
+    hello: savedHelloSchema,
     /** The end of the adapter's standard error, if its process has died. */
     errorOutput: Type.Optional(Type.Array(singleLineTextSchema)),
     skip: Type.Array(propertySchema),

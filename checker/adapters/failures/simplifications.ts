@@ -107,7 +107,8 @@ export function renumberSteps(schedule: Schedule): Schedule {
     const { op, message } = step;
     const arg = op === "propose" || op === "read" ? (requests += 1) : step.arg;
     const renamed = message && { ...message, cause: ids.get(message.cause) ?? 0 };
-    return { ...step, id: i + 1, arg, message: renamed };
+    const job = step.job && { ...step.job, cause: ids.get(step.job.cause) ?? 0 };
+    return { ...step, id: i + 1, arg, message: renamed, job };
   });
   return { ...schedule, steps };
 }

@@ -192,6 +192,12 @@ function describeAction(step: PlacedStep, origin: number | undefined): string {
     case "add":
     case "remove":
       return `${member} is asked to ${op} ${arg}`;
+    case "addLearner":
+      return `${member} is asked to add ${arg} as a learner`;
+    case "finish":
+      return `a pending ${step.job!.kind} of ${member} completes`;
+    case "fail":
+      return `a pending ${step.job!.kind} of ${member} fails`;
     case "transfer":
       return `${member} is asked to hand over to ${arg}`;
     case "stall":

@@ -1,6 +1,9 @@
 /** What an adapter has said about one member, and questions about the logs that it reports. */
 
+import { isEqual } from "es-toolkit";
+
 import type { Answer } from "#checker/adapters/protocol/schema.ts";
+import type { JobName } from "./schedule.ts";
 
 /** The terms of a log's entries, from the index `first` on. Only a log from which nothing was compacted is empty. */
 export interface ReportedLog {
@@ -8,43 +11,106 @@ export interface ReportedLog {
   readonly terms: readonly number[];
 }
 
-/** A field is undefined if the adapter has left it out. */
+/** Work that a stalled member waits for. */
+export interface Job extends JobName {
+  /** The adapter's number for it. */
+  readonly id: number;
+  readonly canFail: boolean;
+  readonly note: string | undefined;
+}
+
+/** The fields are those of an answer. One is undefined if the adapter has left it out. */
 export interface MemberState {
   readonly isLeader: boolean;
+  readonly isCandidate: boolean;
+  readonly isStopped: boolean;
   /** The writes that its state machine has applied. */
   readonly applied: readonly number[];
   readonly term: number | undefined;
+  readonly vote: number | undefined;
   readonly log: ReportedLog | undefined;
   readonly commit: number | undefined;
   readonly voters: readonly number[] | undefined;
+  readonly outgoing: readonly number[] | undefined;
+  readonly learners: readonly number[] | undefined;
+  readonly votersIndex: number | undefined;
+  /** The jobs that may end next, oldest first. */
+  readonly jobs: readonly Job[];
+  readonly note: string | undefined;
 }
+
+const noJobs: readonly Job[] = [];
 
 export const unstartedState: MemberState = {
   isLeader: false,
+  isCandidate: false,
+  isStopped: false,
   applied: [],
   term: undefined,
+  vote: undefined,
   log: undefined,
   commit: undefined,
   voters: undefined,
+  outgoing: undefined,
+  learners: undefined,
+  votersIndex: undefined,
+  jobs: noJobs,
+  note: undefined,
 };
 
-/** Reads an answer. Whatever has not changed since `before` stays the same object, so `===` finds changes. */
-export function readMemberState(answer: Answer, before: MemberState): MemberState {
-  const isLeader = answer.leader;
-  const applied = keepIfEqual(before.applied, answer.applied ?? []);
-  const term = answer.term ?? undefined;
-  const log = readLog(answer, before.log);
-  const commit = answer.commit ?? undefined;
-  const voters = answer.voters ? keepIfEqual(before.voters, answer.voters) : undefined;
+/**
+ * Reads an answer. Whatever has not changed since `before` stays the same object, so `===` finds changes.
+ *
+ * @param step - The ID of the step that gave the command.
+ */
+export function readMemberState(answer: Answer, before: MemberState, step: number): MemberState {
+  const after: MemberState = {
+    isLeader: answer.leader,
+    isCandidate: answer.candidate ?? false,
+    isStopped: answer.stopped ?? false,
+    applied: keepIfEqual(before.applied, answer.applied ?? []),
+    term: answer.term ?? undefined,
+    vote: answer.vote ?? undefined,
+    log: readLog(answer, before.log),
+    commit: answer.commit ?? undefined,
+    voters: answer.voters ? keepIfEqual(before.voters, answer.voters) : undefined,
+    outgoing: answer.outgoing ? keepIfEqual(before.outgoing, answer.outgoing) : undefined,
+    learners: answer.learners ? keepIfEqual(before.learners, answer.learners) : undefined,
+    votersIndex: answer.votersIndex ?? undefined,
+    jobs: readJobs(answer, before.jobs, step),
+    note: answer.note || undefined,
+  };
+  return isSameState(before, after) ? before : after;
+}
 
-  const isUnchanged =
-    isLeader === before.isLeader &&
-    applied === before.applied &&
-    term === before.term &&
-    log === before.log &&
-    commit === before.commit &&
-    voters === before.voters;
-  return isUnchanged ? before : { isLeader, applied, term, log, commit, voters };
+const isSameState = (a: MemberState, b: MemberState): boolean =>
+  a.isLeader === b.isLeader &&
+  a.isCandidate === b.isCandidate &&
+  a.isStopped === b.isStopped &&
+  a.applied === b.applied &&
+  a.term === b.term &&
+  a.vote === b.vote &&
+  a.log === b.log &&
+  a.commit === b.commit &&
+  a.voters === b.voters &&
+  a.outgoing === b.outgoing &&
+  a.learners === b.learners &&
+  a.votersIndex === b.votersIndex &&
+  a.jobs === b.jobs &&
+  a.note === b.note;
+
+function readJobs(answer: Answer, before: readonly Job[], step: number): readonly Job[] {
+  if (!answer.jobs?.length) return noJobs;
+  const named = [...before];
+  const jobs = answer.jobs.map(({ id, kind, canFail, note }): Job => {
+    const details = { id, kind, canFail: canFail ?? false, note: note || undefined };
+    const known = before.find((job) => job.id === id);
+    if (known) return { ...known, ...details };
+    const nth = named.filter((job) => job.cause === step && job.kind === kind).length;
+    named.push({ ...details, cause: step, nth });
+    return named.at(-1)!;
+  });
+  return isEqual(jobs, before) ? before : jobs;
 }
 
 function readLog(answer: Answer, before: ReportedLog | undefined): ReportedLog | undefined {

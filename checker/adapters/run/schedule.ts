@@ -3,6 +3,8 @@
  * A step means the same if others are removed, and is left out if it has become impossible.
  */
 
+import type { JobKind } from "#checker/adapters/protocol/schema.ts";
+
 export interface Setup {
   readonly members: number;
   /** The first members are the voters. The others are spares, which `add` can bring in. */
@@ -26,11 +28,20 @@ export const stepOps = [
   "stall",
   "sync",
   "disconnect",
+  "addLearner",
+  "finish",
+  "fail",
 ] as const;
 export type StepOp = (typeof stepOps)[number];
 
 /** The steps whose `arg` names a member. */
-export const opsAboutMembers: readonly StepOp[] = ["add", "remove", "transfer", "disconnect"];
+export const opsAboutMembers: readonly StepOp[] = [
+  "add",
+  "addLearner",
+  "remove",
+  "transfer",
+  "disconnect",
+];
 
 export interface Step {
   /** IDs rise within a schedule. The first starts of the members have the ID 0. */
@@ -38,10 +49,21 @@ export interface Step {
   readonly op: StepOp;
   readonly member: number;
   readonly seed: number;
-  /** As in the protocol. For "tick", it is the number of ticks. */
+  /** As in the protocol. For "tick", it is the number of ticks. A step with a `job` has 0. */
   readonly arg: number;
   /** What a delivery delivers. */
   readonly message?: MessageName | undefined;
+  /** What "finish" or "fail" ends. */
+  readonly job?: JobName | undefined;
+}
+
+/** Names a job without the adapter's ID, which changes if an earlier step is removed. */
+export interface JobName {
+  readonly kind: JobKind;
+  /** The ID of the step in which its member first listed it. */
+  readonly cause: number;
+  /** The number of jobs of this kind that the step had already listed there. */
+  readonly nth: number;
 }
 
 /** Names a message without its body, which may differ from one replay to the next. */

@@ -25,7 +25,10 @@ test.for([
     'patch=tick {"leader":"omit"}',
     /"tick" at member \d: top level: missing required field "leader"/,
   ],
-  ['patch=tick {"term":"3"}', /"tick" at member \d: term: expected an integer, got "3"/],
+  [
+    'patch=tick {"term":"3"}',
+    /"tick" at member \d: term: expected an integer of less than 2\^53, got "3"/,
+  ],
   [
     'patch=restart {"sent":[{"to":0,"type":"A","body":0}]}',
     /"restart" at member 1: sent\[0\]\.to: expected an integer from 1 to 5/,

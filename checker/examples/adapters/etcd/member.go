@@ -20,6 +20,7 @@ const electionTick = 4
 var hello = map[string]any{
 	"version":       1,
 	"electionTicks": 2 * electionTick,
+	"network":       "any",
 	"clusters":      true,
 	"deterministic": true,
 	// The library advises against reusing the ID of a removed member, but survives it if that has kept its log.
