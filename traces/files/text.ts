@@ -1,4 +1,4 @@
-/** Reads a log or a history as text, in pieces, so that it can be of any length. It may be compressed with gzip. */
+/** Reads a log or a history as text, in pieces, so that it can be of any length. It may be compressed. */
 
 import { once } from "node:events";
 import { Readable, pipeline } from "node:stream";
@@ -13,45 +13,78 @@ export type FileChunks = Iterable<Uint8Array | string> | AsyncIterable<Uint8Arra
 /** Reports a file that is known to be of another kind, such as a trace. It cannot hide a log. */
 export class NotALogError extends Error {}
 
-/** Reports binary content. That may be a picture, but also a log in the journal's own format. */
+/** Reports content that decodes to no text. That may be a picture, but also a log in another encoding. */
 export class NotTextError extends Error {}
 
-/** @throws Error if the file cannot be read or is not text, or its gzip stream is damaged or expands too much. */
+/**
+ * @throws NotTextError where the text ends and something else begins, after yielding all that precedes it.
+ * @throws Error if the file cannot be read, or its compressed stream is damaged or expands too much.
+ */
 export async function* readText(chunks: FileChunks): AsyncGenerator<string> {
   let decoder: ReturnType<typeof createDecoder> | null = null;
   for await (const chunk of decompress(chunks)) {
-    const isFirst = decoder === null;
+    if (decoder === null) rejectOtherFormats(chunk);
     decoder ??= createDecoder(chunk);
-    const text = decoder.decode(chunk, { stream: true });
-    if (isFirst) rejectOtherContent(chunk, text);
-    yield text;
+    // A power loss or a rotation can leave a hole of NUL bytes in a log that is otherwise text.
+    const text = decoder.decode(chunk, { stream: true }).replaceAll(/\0{2,}/g, "\0");
+
+    const end = text.search(decoder.encoding === "utf-8" ? garbledUtf8 : garbledUtf16);
+    yield end === -1 ? text : text.slice(0, end);
+    if (end !== -1)
+      throw new NotTextError(
+        `not text in ${decoder.encoding.toUpperCase()}, but binary data or another encoding, such as the UTF-16 that PowerShell appends with >>`,
+      );
   }
   if (decoder !== null) yield decoder.decode();
 }
 
-/** Yields the content of a file, which is decompressed if it starts with gzip's magic number. */
+/** An invalid byte, or a control character other than white space and the escape of colors. */
+const unprintable = String.raw`\0-\x08\x0e-\x1a\ufffd`;
+
+/** Anything shorter cannot hide a line. So a stray byte, such as a name in Latin-1, does no harm. */
+const minGarbledLength = 32;
+
+const garbledUtf8 = new RegExp(`(?:[${unprintable}][^${unprintable}]{0,3}){${minGarbledLength}}`);
+
+/** Almost any pair of bytes is valid UTF-16, so other content shows only in a lack of ASCII. */
+const garbledUtf16 = new RegExp(String.raw`[^\t-~]{${minGarbledLength}}`);
+
+const decompressors = [
+  { name: "gzip", magic: "1f8b", create: createGunzip },
+  { name: "zstd", magic: "28b52ffd", create: createZstdDecompress },
+];
+
 async function* decompress(chunks: FileChunks): AsyncGenerator<Buffer> {
   const input = Readable.from(chunks, { objectMode: false });
   await once(input, "readable");
   const head = input.read() as Buffer | null;
   if (head === null) return;
   input.unshift(head);
-  const isZstd = head.toString("hex", 0, 4) === "28b52ffd";
-  if (!isZstd && (head[0] !== 0x1f || head[1] !== 0x8b)) {
+  const format = decompressors.find(({ magic }) => head.toString("hex", 0, 4).startsWith(magic));
+  if (format === undefined) {
     yield* input as AsyncIterable<Buffer>;
     return;
   }
 
-  // The loop below reports errors, because `pipeline` destroys `gunzip` with them.
-  const gunzip = pipeline(input, isZstd ? createZstdDecompress() : createGunzip(), () => undefined);
+  // The loop below reports errors, because `pipeline` destroys `output` with them.
+  const output = pipeline(input, format.create(), () => undefined);
+  let [inputBytes, outputBytes] = [0, 0];
+  input.on("data", (chunk: Buffer) => (inputBytes += chunk.length));
   const { compressionRatio, uncheckedGzipBytes } = inputLimits;
-  let decompressedBytes = 0;
-  for await (const chunk of gunzip as AsyncIterable<Buffer>) {
-    decompressedBytes += chunk.length;
-    if (decompressedBytes > Math.max(uncheckedGzipBytes, compressionRatio * gunzip.bytesWritten))
-      throw new Error(`the compression ratio exceeds the limit of ${compressionRatio}:1`);
-    yield chunk;
+  try {
+    for await (const chunk of output as AsyncIterable<Buffer>) {
+      outputBytes += chunk.length;
+      if (outputBytes > Math.max(uncheckedGzipBytes, compressionRatio * output.bytesWritten))
+        throw new Error(`the compression ratio exceeds the limit of ${compressionRatio}:1`);
+      yield chunk;
+    }
+  } catch (error) {
+    const { code, message } = error as NodeJS.ErrnoException;
+    if (!code?.startsWith("Z")) throw error;
+    throw new Error(`the ${format.name} data is damaged: ${message}`, { cause: error });
   }
+  if (output.bytesWritten < inputBytes)
+    throw new Error(`other content follows the ${format.name} data`);
 }
 
 const magicNumbers = { zip: "504b0304", appleDouble: "00051607" };
@@ -61,8 +94,8 @@ const magicNumbersByCompressor = {
   lz4: "04224d18",
 };
 
-/** Throws if the first chunk of a file, whose decoding is `text`, shows an archive or other binary content. */
-function rejectOtherContent(chunk: Buffer, text: string): void {
+/** Throws if the first chunk of a file shows an archive, or a compression that Node.js cannot undo. */
+function rejectOtherFormats(chunk: Buffer): void {
   const magic = chunk.toString("hex", 0, 4);
   // macOS adds `._etcd.log` beside `etcd.log` in archives, and on other systems' disks.
   if (magic === magicNumbers.appleDouble) throw new NotALogError("it holds macOS's attributes");
@@ -73,13 +106,4 @@ function rejectOtherContent(chunk: Buffer, text: string): void {
       throw new Error(
         `${program} compression is not supported; decompress the file with ${program} -d`,
       );
-
-  // Up to a third may be unprintable, because a power loss can leave NUL bytes in a log.
-  const head = text.slice(0, 4096);
-  if (3 * (head.match(unprintable)?.length ?? 0) > head.length)
-    throw new NotTextError("not a text file in UTF-8, or in UTF-16 with a byte order mark");
 }
-
-/** Matches an invalid byte, or a control character other than white space and the escape of colors. */
-// eslint-disable-next-line no-control-regex
-const unprintable = /[\u0000-\u0008\u000e-\u001a\ufffd]/g;

@@ -11,7 +11,9 @@ import { basename } from "node:path";
 import { partition, uniq } from "es-toolkit";
 
 import type { LogHistory, SkippedFile } from "#checker/incident/logs/history/history.ts";
+import { toPlainLine } from "#traces/util/escape.ts";
 import { formatCountWithNoun, formatList } from "#traces/util/format.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
 import { NoLogError, UnreadableLogsError } from "./errors.ts";
 import type { ParsedLogFile } from "./record.ts";
 
@@ -19,6 +21,7 @@ import type { ParsedLogFile } from "./record.ts";
 export function selectEtcdLogs(files: readonly ParsedLogFile[]) {
   files.forEach(rejectGarbledLines);
   const [logs, others] = partition(files, ({ showsEtcd }) => showsEtcd);
+  logs.forEach(rejectUndecodedPart);
   rejectSeveralGroups(logs);
 
   const skipped = others.map(describeSkippedFile);
@@ -28,13 +31,17 @@ export function selectEtcdLogs(files: readonly ParsedLogFile[]) {
   throw new NoLogError(example ? `${example.file}: ${example.reason}` : "no files were found");
 }
 
-function describeSkippedFile({ report: { file, lines }, readFailure }: ParsedLogFile): SkippedFile {
-  const isDamaged = readFailure?.kind === "unreadable";
+function describeSkippedFile({ report, readFailure }: ParsedLogFile): SkippedFile {
+  const { file, lines, warnings } = report;
+  const isNamedLikeText = /\.(?:log|journal|txt|out|[ct]sv|(?:nd)?jsonl?)\b/i.test(basename(file));
+  const isDamaged =
+    readFailure?.kind === "unreadable" || (readFailure?.kind === "notText" && isNamedLikeText);
   const isNamedLikeLog = /\.(?:log|journal)\b/i.test(basename(file));
   const mayBeLog = isDamaged || (isNamedLikeLog && readFailure?.kind !== "notALog");
 
   let reason = lines === 0 ? "the input is empty" : "no line is in a format of etcd";
   if (readFailure !== null) reason = `cannot be read (${readFailure.reason})`;
+  else if (warnings.length > 0) reason = warnings[0]!;
   return { file, reason, isDamaged, mayBeLog };
 }
 
@@ -56,6 +63,13 @@ function rejectGarbledLines({ report }: ParsedLogFile): void {
   if (unknownCount <= Math.max(raft, maxCutLines)) return;
   throw new UnreadableLogsError(
     `${file}:${firstUnknownLine}: ${formatCountWithNoun(unknownCount, "Raft line")} are cut, spread over several lines, or in an unknown wording`,
+  );
+}
+
+function rejectUndecodedPart({ report: { file, lines }, readFailure }: ParsedLogFile): void {
+  if (readFailure?.kind !== "notText") return;
+  throw new UsageError(
+    `${toPlainLine(file)}:${lines}: what follows is ${readFailure.reason}. Save that part as a file of its own, in UTF-8.`,
   );
 }
 

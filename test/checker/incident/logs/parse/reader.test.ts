@@ -4,7 +4,7 @@ import { mkdirSync, mkdtempSync, rmSync, symlinkSync, writeFileSync } from "node
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { setImmediate } from "node:timers/promises";
-import { gzipSync } from "node:zlib";
+import { gzipSync, zstdCompressSync } from "node:zlib";
 
 import { expect, test } from "vitest";
 
@@ -80,6 +80,61 @@ test("recovers Raft lines from damaged or compressed files", async () => {
   expect(truncated.sources[0]?.warnings.join() ?? "").toMatch(/reading stopped before the end/);
 });
 
+const twoLines = `${becameFollowerLine}\n${electedLeaderLine}\n`;
+const toUtf16 = (text: string) => Buffer.from(text, "utf16le");
+const concatenate = (...parts: (string | Buffer)[]) =>
+  Buffer.concat(parts.map((part) => Buffer.from(part)));
+
+test.for([gzipSync, zstdCompressSync])(
+  "reads every frame of a compressed file",
+  async (compress) => {
+    const file = concatenate(compress(twoLines), compress(twoLines));
+    const { members, sources } = await readHistoryFromTexts({ "a.log": file });
+    expect(members[0]?.raft).toHaveLength(4);
+    expect(sources[0]?.warnings).toEqual([]);
+  },
+);
+
+test("says so if plain text follows compressed data", async () => {
+  const { sources } = await readHistoryFromTexts({
+    "a.log": concatenate(zstdCompressSync(twoLines), twoLines),
+  });
+  expect(sources[0]?.warnings.join()).toContain("other content follows the zstd data");
+});
+
+test.for([
+  ["UTF-16", twoLines, toUtf16(twoLines), "UTF-8"],
+  ["UTF-16 with a byte order mark", twoLines, toUtf16(`\ufeff${twoLines}`), "UTF-8"],
+  ["gzip", twoLines, gzipSync(Array.from({ length: 200 }, (_, i) => i * 7919).join()), "UTF-8"],
+  ["UTF-8", toUtf16(`\ufeff${twoLines}`), twoLines, "UTF-16LE"],
+] as const)("refuses a log that goes on in %s", async ([, start, rest, encoding]) => {
+  await expect(readHistoryFromTexts({ "a.log": concatenate(start, rest) })).rejects.toThrow(
+    new RegExp(`a\\.log:\\d: what follows is not text in ${encoding},`),
+  );
+});
+
+test("reads on after a hole, and after a name in Latin-1", async () => {
+  const file = concatenate(
+    twoLines,
+    Buffer.alloc(5000),
+    Buffer.from("Jürgen\n", "latin1"),
+    twoLines,
+  );
+  const { members } = await readHistoryFromTexts({ "a.log": file });
+  expect(members[0]?.raft).toHaveLength(4);
+});
+
+test("a log that is no text may hide something, even if every member has another", async () => {
+  const logs = ["a1", "b2", "c3"].map((id) => [`${id}.log`, `${id} became follower at term 7\n`]);
+  const files = {
+    ...Object.fromEntries(logs),
+    "old.txt": toUtf16(twoLines),
+    "x.png": toUtf16(twoLines),
+  };
+  const { skipped } = await readHistoryFromTexts(files);
+  expect(skipped.map(({ mayBeLog }) => mayBeLog)).toEqual([true, false]);
+});
+
 test("counts irrelevant lines and reports unrecognized Raft lines", async () => {
   const lines = [
     becameFollowerLine,
@@ -100,7 +155,13 @@ test("gives a specific error for each kind of unsupported input", async () => {
       '[2020/08/16 13:24:55.275 +00:00] [INFO] [raft.rs:894] ["became follower at term 12"] [raft_id=49]',
       /no line is in a format of etcd.*journalctl/,
     ],
-    [Buffer.from([0x28, 0xb5, 0x2f, 0xfd, 0, 0]), /zstd/],
+    [
+      zstdCompressSync(becameFollowerLine).subarray(0, 6),
+      /the zstd data is damaged: unexpected end/,
+    ],
+    [gzipSync(becameFollowerLine).subarray(0, 12), /the gzip data is damaged: unexpected end/],
+    [Buffer.from("BZh9"), /decompress the file with bzip2 -d/],
+    [Buffer.from(becameFollowerLine, "utf16le"), /not text in UTF-8.*UTF-16/],
     [gzipSync(`${"\0".repeat(257)}ustar`), /archives are not supported/],
   ];
   for (const [text, reason] of cases)
