@@ -90,6 +90,12 @@ const restart: Occasion = {
     scenarioHasMembershipChanges(setup.scenario),
 };
 
+const readAfterRemoval: Occasion = {
+  noun: "a read at a removed leader",
+  options: "a scenario file with reads and a removal",
+  mayOccur: (setup) => read.mayOccur(setup) && membershipChange.mayOccur(setup),
+};
+
 const fullWindow: Occasion = {
   noun: "a full window of appends",
   options: "a scenario file that sets maxInflight",
@@ -117,6 +123,7 @@ const occasionByRule: Partial<Record<keyof VersionRules, Occasion>> = {
   fsync: powerLoss,
   readOnly: read,
   earlyRead: read,
+  removedLeaderRead: readAfterRemoval,
   heartbeatContext: read,
   repeatedRead: read,
   nonMemberRead: read,

@@ -3,15 +3,33 @@
  * validated yet. Whatever is malformed is therefore left as it is, for the schema to report.
  */
 
-import { isPlainObject, mapKeys, omit } from "es-toolkit";
+import { isPlainObject, mapKeys, mapValues, omit } from "es-toolkit";
 
 type Fields = Record<string, unknown>;
 
 /** Returns any other value unchanged. The messages of version 3 still need their IDs afterwards. */
 export function upgradeTrace(json: unknown): unknown {
   if (!isPlainObject(json)) return json;
-  if (json["version"] === 3) return upgradeVersion4(upgradeVersion3(json));
-  return json["version"] === 4 ? upgradeVersion4(json) : json;
+  if (json["version"] === 3) return pinReleases(upgradeVersion4(upgradeVersion3(json)));
+  return pinReleases(json["version"] === 4 ? upgradeVersion4(json) : json);
+}
+
+/**
+ * "etcd-3.5" stands for the latest patch, and 3.5.36 changed a rule. A trace without that rule gets the name of a
+ * patch that has its rules, or it would be refused for misusing a built-in name.
+ */
+function pinReleases(trace: Fields): Fields {
+  const pinned = pinRelease(trace, "variant");
+  if (!isPlainObject(trace["rollout"])) return pinned;
+  const pinEnd = (end: unknown): unknown => mapObject(end, (named) => pinRelease(named, "name"));
+  return { ...pinned, rollout: mapValues(trace["rollout"], pinEnd) };
+}
+
+function pinRelease(named: Fields, field: "variant" | "name"): Fields {
+  const { [field]: name, rules } = named;
+  if (typeof name !== "string" || !isPlainObject(rules) || "removedLeaderRead" in rules)
+    return named;
+  return { ...named, [field]: name.replace(/^etcd-3\.5(?=(\+[\w-]+)*$)/, "etcd-3.5.33") };
 }
 
 /** Version 3 wrote `"bug": null` where version 4 omits the field. */

@@ -4,17 +4,21 @@ import { minBy, pickBy, union } from "es-toolkit";
 
 import { nameBudgets } from "#model/cluster/scenarios/budgets.ts";
 import { etcdVariants } from "#model/cluster/variants/variants.ts";
-import type { VersionRules } from "#model/raft/rules.ts";
+import { listRuleValues, type VersionRules } from "#model/raft/rules.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { formatNetworkLink } from "#traces/format/member-names.ts";
 import { formatCountWithNoun } from "#traces/util/format.ts";
 
 /** Returns the built-in variant that is closest to some rules, and the rules that differ from it. */
 export function findClosestVariant({ module, ...rules }: VersionRules) {
+  const values = listRuleValues(rules);
   const candidates = etcdVariants.map(({ name, rules: known }) => {
     const fields = union(Object.keys(rules), Object.keys(known)) as (keyof typeof rules)[];
     const changed = fields.filter((field) => rules[field] !== known[field]);
-    return { name, changes: changed.map((field) => `${field}=${rules[field] ?? "default"}`) };
+    return {
+      name,
+      changes: changed.map((field) => `${field}=${rules[field] ?? values.get(field)}`),
+    };
   });
   return minBy(candidates, ({ changes }) => changes.length)!;
 }

@@ -1,5 +1,7 @@
 /** Replays a saved trace, and verifies that it shows the violation or worst case that it reports. */
 
+import { omit } from "es-toolkit";
+
 import { judgeTrace } from "#checker/core/confirm.ts";
 import { readVariant } from "#checker/core/exhaustive/traces/concrete-steps.ts";
 import type { Violation } from "#checker/core/judge/invariants.ts";
@@ -12,6 +14,7 @@ import { findClaimedInvariant } from "#checker/variants/declarations/design.ts";
 import { ensureVariantModuleLoaded } from "#checker/variants/loading/load.ts";
 import type { Path } from "#model/cluster/path.ts";
 import type { RaftVariant } from "#model/cluster/variants/variants.ts";
+import type { VersionRules } from "#model/raft/rules.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { describeDifference, createMismatch, type ReplayMismatch } from "#traces/format/replay.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
@@ -120,7 +123,14 @@ const isChangeWithoutCode = ({ base, rules }: RaftVariant): boolean =>
   base !== undefined && rules.module === undefined;
 
 const hasOnlyRulesOf = (end: Pick<RaftVariant, "rules">, variant: RaftVariant): boolean =>
-  isChangeWithoutCode(variant) && describeDifference(end.rules, variant.rules) === null;
+  isChangeWithoutCode(variant) && compareRules(end.rules, variant.rules) === null;
+
+/** A change that extends "etcd-3.5" follows the latest patch, so its trace may precede the rule of 3.5.36. */
+const compareRules = (recorded: VersionRules, given: VersionRules): string | null =>
+  describeDifference(
+    recorded,
+    "removedLeaderRead" in recorded ? given : omit(given, ["removedLeaderRead"]),
+  );
 
 /** A module fixes its rules. Only a suffix or option can change them, and the variant's name then says so. */
 function assertSameRules(trace: Trace, given: RaftVariant): void {
@@ -131,7 +141,7 @@ function assertSameRules(trace: Trace, given: RaftVariant): void {
     .split(/(?=\+)/)
     .filter((part) => variantSuffixes.has(part))
     .reduce(withSuffix, given);
-  const difference = describeDifference(trace.rules, rules);
+  const difference = compareRules(trace.rules, rules);
   if (difference !== null)
     throw new UsageError(
       `--variant: the trace has other rules than ${given.name}: rules${difference}`,

@@ -110,6 +110,7 @@ export const passingByRule: Record<RuleName, "allowed" | "refused"> = {
   nonMemberRead: "allowed",
   readOnly: "allowed",
   earlyRead: "allowed",
+  removedLeaderRead: "allowed",
   heartbeatContext: "allowed",
   firstChange: "allowed",
   jointChanges: "allowed",

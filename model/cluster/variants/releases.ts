@@ -1,6 +1,6 @@
 /** The rules of each patch release of etcd, as changes to the variants of variants.ts. */
 
-import { isEqual, mapValues } from "es-toolkit";
+import { isEqual, mapValues, omit } from "es-toolkit";
 
 import type { VersionRules } from "#model/raft/rules.ts";
 import { etcdVariants, type RaftVariant } from "./variants.ts";
@@ -9,7 +9,7 @@ interface PatchRuleChange {
   /** The number of the first patch release that has these rules. */
   readonly from: number;
   readonly rules: Partial<VersionRules>;
-  /** The reported bug, if its fix is all that these rules change. */
+  /** The reported bug, if a plain check finds it, and its fix is all that these rules change. */
   readonly fixes?: Omit<BugFix, "fixedIn">;
 }
 
@@ -40,8 +40,8 @@ interface MinorVersion {
 const lateTicks = { restartTicks: "electionTickLess2OncePeersConnect" } as const;
 
 /**
- * The rule changes of patch releases, relative to the variant in `baseVariant`. Sources: etcd's
- * changelogs, and `raft.go`, `v3_server.go` and `server.go` at each tag.
+ * The rule changes of patch releases, relative to the variant in `baseVariant` with the default for
+ * `removedLeaderRead`. Sources: etcd's changelogs, and `raft.go`, `v3_server.go` and `server.go` at each tag.
  */
 const releases: Readonly<Record<string, MinorVersion>> = {
   "3.1": {
@@ -88,23 +88,24 @@ const releases: Readonly<Record<string, MinorVersion>> = {
   },
   "3.5": {
     baseVariant: "etcd-3.5",
-    latestPatch: 33,
+    latestPatch: 37,
     syncsBeforeCommitFrom: 5,
     changes: [
       { from: 0, rules: { repeatedRead: "sameId" } },
       { from: 28, rules: {}, fixes: retriedReadBug },
+      { from: 36, rules: { removedLeaderRead: "confirmed" } },
     ],
   },
   "3.6": {
     baseVariant: "etcd-3.6",
-    latestPatch: 14,
+    latestPatch: 18,
     syncsBeforeCommitFrom: 0,
     changes: [
       { from: 0, rules: { repeatedRead: "sameId" } },
       { from: 9, rules: {}, fixes: retriedReadBug },
     ],
   },
-  "3.7": { baseVariant: "etcd-3.7", latestPatch: 4, syncsBeforeCommitFrom: 0, changes: [] },
+  "3.7": { baseVariant: "etcd-3.7", latestPatch: 5, syncsBeforeCommitFrom: 0, changes: [] },
 };
 
 /** Logs of a later release are read with the rules of this one. */
@@ -123,16 +124,29 @@ export function findNextBugFix(minor: string, patch: number): BugFix | null {
 
 /**
  * A variant without a patch number, such as "etcd-3.6", has the rules of the latest patch release. Returns
- * the fix that last changed those rules, or null if there is none, or the variant has undone it.
+ * the last fix that those rules have, or null if there is none, or the variant has undone it.
  */
 export function findImpliedBugFix({ release, rules }: RaftVariant): BugFix | null {
   if (release === undefined || release.patch !== undefined) return null;
-  const [buggy, fixed] = releases[release.minor]!.changes.slice(-2);
+  const { changes } = releases[release.minor]!;
+  const position = changes.findLastIndex(({ fixes }) => fixes !== undefined);
+  const [buggy, fixed] = [changes[position - 1], changes[position]];
   if (buggy === undefined || fixed?.fixes === undefined) return null;
 
-  const hasBug = isEqual(rules, { ...rules, ...buggy.rules });
-  return hasBug ? null : { ...fixed.fixes, fixedIn: `${release.minor}.${fixed.from}` };
+  if (includesRules(rules, buggy)) return null;
+  return { ...fixed.fixes, fixedIn: `${release.minor}.${fixed.from}` };
 }
+
+/** Returns the first patch release that has the rules of such a variant, or null if it implies no fix. */
+export function findImpliedRelease(variant: RaftVariant): string | null {
+  if (findImpliedBugFix(variant) === null) return null;
+  const { minor } = variant.release!;
+  const change = releases[minor]!.changes.findLast((each) => includesRules(variant.rules, each))!;
+  return `${minor}.${change.from}`;
+}
+
+const includesRules = (rules: VersionRules, change: PatchRuleChange): boolean =>
+  isEqual(rules, { ...rules, ...change.rules });
 
 /** Returns the first release from this minor version on in which a sole voter loses no write (etcd#14370). */
 export function findSoleVoterFix(minor: string): string {
@@ -176,7 +190,7 @@ export function findReleaseVariant(name: string): RaftVariant | null {
     ...base,
     name: `etcd-${release}${options}`,
     description: `${base.name} as of release ${release}.`,
-    rules: { ...base.rules, ...change?.rules },
+    rules: { ...omit(base.rules, ["removedLeaderRead"]), ...change?.rules },
     release: { minor, patch: Number(patch) },
   };
 }

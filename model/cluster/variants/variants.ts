@@ -43,10 +43,7 @@ export const etcd3_4RaftRules: VersionRules = {
   wording: "3.4",
 };
 
-/**
- * The rules of etcd 3.5.33 with its default options. Apart from reads, they are unchanged since
- * 3.5.0.
- */
+/** The rules of etcd 3.5.28 to 3.5.35 with the default options. Other patches differ only in reads. */
 export const etcd3_5RaftRules: VersionRules = {
   ...etcd3_4RaftRules,
   preVote: true,
@@ -221,8 +218,8 @@ export const etcdVariants: readonly RaftVariant[] = [
   ),
   ...withOptions(
     "etcd-3.5",
-    "The default options: CheckQuorum and PreVote. Reads behave as in 3.5.28 and later.",
-    etcd3_5RaftRules,
+    "The default options: CheckQuorum and PreVote. Reads behave as in 3.5.36 and later.",
+    { ...etcd3_5RaftRules, removedLeaderRead: "confirmed" },
   ),
   ...withOptions(
     "etcd-3.6",

@@ -32,6 +32,8 @@ interface RuleDifference {
   readonly rule: keyof VersionRules;
   /** The last library that takes the step as the rule's earlier value does. */
   readonly until: LibraryRelease;
+  /** A library that takes it as the later value does. Default: the newest. */
+  readonly since?: LibraryRelease;
   /** Whether the driver cannot put that library into the state. The row then replaces no recording. */
   readonly skipsOlder?: true;
 }
@@ -62,6 +64,18 @@ export const ruleDifferences: readonly RuleDifference[] = [
     input: deliver("MsgReadIndexResp", { index: 3, context: "a" }),
     rule: "nonMemberRead",
     until: "3.5.33",
+  },
+  {
+    name: "a removed leader asks the only voter to confirm a read",
+    node: buildLeader({
+      ...buildNodeMembershipFields([2]),
+      applied: 6,
+      progress: [buildPeerProgress(2, { recentActive: true })],
+    }),
+    input: { kind: "readIndex", context: "a" },
+    rule: "removedLeaderRead",
+    until: "3.5.33",
+    since: "3.5.37",
   },
   {
     name: "an acknowledgment of compacted entries starts a snapshot",

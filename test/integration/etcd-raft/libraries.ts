@@ -18,6 +18,7 @@ const goModules = {
   "3.3.8": "github.com/coreos/etcd@v3.3.8+incompatible",
   "3.3.27": "github.com/coreos/etcd@v3.3.27+incompatible",
   "3.5.33": "go.etcd.io/etcd/raft/v3@v3.5.33",
+  "3.5.37": "go.etcd.io/etcd/raft/v3@v3.5.37",
   "3.6.0": "go.etcd.io/raft/v3@v3.6.0",
   "3.7.0": "go.etcd.io/raft/v3@v3.7.0",
 };

@@ -27,7 +27,8 @@ const variants: Record<LibraryRelease, readonly [usual: string, other: string]> 
   "3.3.8": ["etcd-3.3.8", "etcd-3.3.8+prevote+no-check-quorum"],
   "3.3.27": ["etcd-3.3.27", "etcd-3.3.27+prevote+lease-reads"],
   "3.4.23": ["etcd-3.4.23", "etcd-3.4.23+prevote+lease-reads"],
-  "3.5.33": ["etcd-3.5+joint", "etcd-3.5+no-prevote+lease-reads"],
+  "3.5.33": ["etcd-3.5.33+joint", "etcd-3.5.33+no-prevote+lease-reads"],
+  "3.5.37": ["etcd-3.5+joint", "etcd-3.5+no-prevote+lease-reads"],
   "3.6.0": ["etcd-3.6+joint", "etcd-3.6+no-prevote+no-check-quorum"],
   "3.7.0": ["etcd-3.7+joint", "etcd-3.7+no-prevote+lease-reads"],
 };
@@ -54,7 +55,7 @@ type Releases = Partial<Record<LibraryRelease, string>>;
 
 const from34: Releases = {
   "3.4.23": "etcd-3.4.23+prevote",
-  "3.5.33": "etcd-3.5",
+  "3.5.33": "etcd-3.5.33",
   "3.6.0": "etcd-3.6",
   "3.7.0": "etcd-3.7",
 };
@@ -62,7 +63,7 @@ const withPreVote: Releases = { "3.3.27": "etcd-3.3.27+prevote", ...from34 };
 const withoutPreVote: Releases = {
   "3.3.27": "etcd-3.3.27",
   "3.4.23": "etcd-3.4.23",
-  "3.5.33": "etcd-3.5+no-prevote",
+  "3.5.37": "etcd-3.5+no-prevote",
   "3.6.0": "etcd-3.6+no-prevote",
   "3.7.0": "etcd-3.7+no-prevote",
 };

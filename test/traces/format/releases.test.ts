@@ -68,7 +68,10 @@ slowTest.for(traceNames.filter((name) => !/^0\.|-rc\./.test(name)))(
   "the trace %s loses no field when it is read",
   (name) => {
     const text = readStored(name);
-    expect(parseTrace(text)).toMatchObject(JSON.parse(text) as object);
+    // "etcd-3.5" has since come to stand for a patch with other rules.
+    const pinned = text.replaceAll(/(?<="(variant|name)": ?"etcd-3\.5)(?=[+"])/g, ".33");
+    const { checksum, ...content } = JSON.parse(pinned) as Record<string, unknown>;
+    expect(parseTrace(text)).toMatchObject(content);
   },
 );
 

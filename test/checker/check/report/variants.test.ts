@@ -13,7 +13,7 @@ import { planFor, runPlan } from "#test/support/plan.ts";
 import { buildRow, compare, livelocking, mine, passing, searched, undecided } from "./rows.ts";
 
 test.for([
-  ["etcd-3.4", "etcd-3.5", "etcd-3.5 adds PreVote to etcd-3.4, and changes 4 other rules."],
+  ["etcd-3.4", "etcd-3.5", "etcd-3.5 adds PreVote to etcd-3.4, and changes 5 other rules."],
   [
     "etcd-3.5",
     "etcd-3.5+no-prevote",
@@ -21,7 +21,8 @@ test.for([
   ],
   ["etcd-3.6", "etcd-3.7", "etcd-3.7 is etcd-3.6 with heartbeatContext=number."],
   ["etcd-3.1.4", "etcd-3.4", "etcd-3.4 changes 12 rules of etcd-3.1.4."],
-  ["etcd-3.5", "etcd-3.5.30", "etcd-3.5.30 has the same rules as etcd-3.5."],
+  ["etcd-3.5", "etcd-3.5.36", "etcd-3.5.36 has the same rules as etcd-3.5."],
+  ["etcd-3.5", "etcd-3.5.35", "etcd-3.5.35 is etcd-3.5 with removedLeaderRead=answered."],
   ["etcd-3.5", "etcd-3.5", ""],
   ["etcd-3.4+prevote+no-check-quorum", "etcd-3.4+prevote", ""],
 ] as const)("the difference between %s and %s", ([first, second, expected]) => {
@@ -47,7 +48,7 @@ test.for([
 
 test.for([
   ["etcd-3.1.4", "etcd-3.4", 12],
-  ["etcd-3.4", "etcd-3.5", 4],
+  ["etcd-3.4", "etcd-3.5", 5],
 ] as const)("--verbose lists the rules in which %s and %s differ", ([first, second, count]) => {
   const [text] = describeDifferences([buildRow(first, []), buildRow(second, [])], true);
   expect(text!.match(/\w=/g)).toHaveLength(count);
