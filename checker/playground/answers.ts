@@ -3,7 +3,7 @@
 import { uniq } from "es-toolkit";
 
 import type { TraceMemberState } from "#traces/format/model-schema.ts";
-import type { LessonTopic } from "#traces/render/html/page-data.ts";
+import type { LessonTopic } from "#traces/render/trace-page.ts";
 import { findTerm } from "#traces/render/member-state.ts";
 import type { ExecutionTimeline } from "#traces/render/timeline.ts";
 import { formatCountWithNoun, formatDuration, formatList } from "#traces/util/format.ts";

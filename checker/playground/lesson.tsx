@@ -1,6 +1,6 @@
 /** Leads through a lesson step by step, and computes its conclusion from the run. */
 
-import type { LessonTopic, PlaygroundStart } from "#traces/render/html/page-data.ts";
+import type { LessonTopic, PlaygroundStart } from "#traces/render/trace-page.ts";
 import { Prose } from "#traces/render/html/page-helpers.tsx";
 import { formatList } from "#traces/util/format.ts";
 import { answers } from "./answers.ts";

@@ -5,7 +5,7 @@
 
 import { attempt } from "es-toolkit";
 
-import type { TracePageData } from "#traces/render/html/page-data.ts";
+import type { TracePageData } from "#traces/render/trace-page.ts";
 import { prefersReducedMotion } from "#traces/render/html/playback.ts";
 import { cutBranch, openBranch } from "./branch.ts";
 import { runLesson, type Slide } from "./lesson.tsx";

@@ -1,13 +1,13 @@
 /** Works out what a page shows: its own trace, or a branch with a header that says so. */
 
 import { describeTraceConfiguration } from "#traces/render/configuration.ts";
+import type { PageHeaderData } from "#traces/render/html/page-data.ts";
 import {
   buildPageHeaderData,
   getTraceTimeline,
-  type PageHeaderData,
   type TracePageData,
-} from "#traces/render/html/page-data.ts";
-import type { ExecutionTimeline } from "#traces/render/timeline.ts";
+} from "#traces/render/trace-page.ts";
+import type { TraceTimeline } from "#traces/render/trace-timeline.ts";
 import { endSentence } from "#traces/util/format.ts";
 import type { Branch } from "./branch.ts";
 import type { Position } from "./moves.ts";
@@ -17,7 +17,7 @@ import { readSavedQuery } from "./save.ts";
 export interface View {
   readonly isBranch: boolean;
   readonly data: TracePageData;
-  readonly timeline: ExecutionTimeline;
+  readonly timeline: TraceTimeline;
   readonly header: PageHeaderData;
   /** A sentence for each violation in a branch, with the index of its step. */
   readonly violations: readonly { readonly step: number; readonly text: string }[];

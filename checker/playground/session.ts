@@ -11,7 +11,7 @@
 
 import { attempt } from "es-toolkit";
 
-import type { PlaygroundStart } from "#traces/render/html/page-data.ts";
+import type { PlaygroundStart } from "#traces/render/trace-page.ts";
 import { prefersReducedMotion, type Playback } from "#traces/render/html/playback.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import type { ModuleFiles } from "#traces/render/replay-command.ts";

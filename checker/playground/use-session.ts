@@ -6,7 +6,7 @@
 import { attempt } from "es-toolkit";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 
-import { findOpeningStep } from "#traces/render/html/execution-viewer.tsx";
+import { findOpeningStep } from "#traces/render/trace-viewer.tsx";
 import { usePlayback } from "#traces/render/html/playback.ts";
 import { describeFailure, moveAtEnd, type Position } from "./moves.ts";
 import { openStart, opensRunning, type Page } from "./open-start.ts";

@@ -9,9 +9,10 @@
 import { groupBy, partition } from "es-toolkit";
 
 import type { TraceStep } from "#traces/format/documents.ts";
-import { isVoteRequest, receivedMessageOf } from "./messages.ts";
-import type { TimelineStep } from "./timeline.ts";
-import { formatMessageFields, formatOwnState, formatValue } from "./values.ts";
+import { isVoteRequest, nameMessageType, receivedMessageOf } from "./messages.ts";
+import type { StepDifferences } from "./timeline.ts";
+import type { TraceTimelineStep } from "./trace-timeline.ts";
+import { formatMessageFields, formatOwnState, formatValue, spellOutValue } from "./values.ts";
 
 /** Returns the differences of a step, without those that merely follow from another. */
 export function selectMainDifferences({ differs = [], differences = [] }: TraceStep) {
@@ -42,7 +43,7 @@ export function describeDifferences(step: TraceStep): string[] {
 }
 
 /** Describes what a step may have depended on, beyond what its sentence tells. The text may be empty. */
-export function describeCircumstances({ member, before, traceStep }: TimelineStep): string {
+export function describeCircumstances({ member, before, traceStep }: TraceTimelineStep): string {
   const state = before.get(member)!;
   const message = receivedMessageOf(traceStep);
   const facts: string[] = [];
@@ -59,4 +60,41 @@ export function describeCircumstances({ member, before, traceStep }: TimelineSte
   if (own && !("upgrades" in traceStep.action))
     facts.push(`own state was ${formatOwnState({ ...state, own })}`);
   return facts.join("; ");
+}
+
+/** The words for those fields of a member whose names are not plain. */
+const fieldWords: Readonly<Record<string, string>> = {
+  lead: "leader",
+  commit: "commit index",
+  applied: "applied index",
+  log: "terms in the log",
+  votes: "votes received",
+  reads: "pending reads",
+  pendingConfIndex: "index of the pending change",
+  leadTransferee: "hands over to",
+  electionElapsed: "election timer",
+  heartbeatElapsed: "heartbeat timer",
+  timeout: "election timeout",
+  own: "own state",
+};
+
+const wordField = (field: string): string =>
+  Object.hasOwn(fieldWords, field) ? fieldWords[field]! : field.replace(/^Msg\w+/, nameMessageType);
+
+/** Spells out all differences of a step for a page. Fields with the same two values share a row. */
+export function tabulateDifferences(step: TraceTimelineStep): StepDifferences | undefined {
+  const { differs, differences } = step.traceStep;
+  if (differs === undefined) return undefined;
+  // An older trace has only the names of the fields.
+  const all = differences ?? differs.map((field) => ({ field, value: "differs", base: "?" }));
+  const groups = Map.groupBy(all, ({ value, base }) => `${value}\n${base}`);
+  return {
+    key: `${differs.join()} ${step.events[0]!.kind}`,
+    circumstances: describeCircumstances(step),
+    values: [...groups.values()].map((group) => ({
+      fields: group.map(({ field }) => wordField(field)).join(", "),
+      value: spellOutValue(group[0]!.value),
+      base: spellOutValue(group[0]!.base),
+    })),
+  };
 }

@@ -3,6 +3,7 @@
 import { compact, isEqual } from "es-toolkit";
 
 import type { StalledDisk, StoredState } from "#model/raft/node.ts";
+import type { PartialMemberState } from "#traces/format/election-events.ts";
 import type { Named } from "#traces/format/member-names.ts";
 import type { TraceMemberState } from "#traces/format/model-schema.ts";
 import { formatList } from "#traces/util/format.ts";
@@ -23,8 +24,8 @@ export function readDisk(state: TraceMemberState, writes = 0): TraceMemberState 
 }
 
 /** Names what a member has in memory and not on disk, as in "term 3 and entry 2", or returns null. */
-export const describeUnsynced = (state: TraceMemberState): string | null =>
-  state.disk ? describeNewValues(state.disk.synced, state) : null;
+export const describeUnsynced = (state: PartialMemberState): string | null =>
+  state.disk ? describeNewValues(state.disk.synced, state as TraceMemberState) : null;
 
 /** Names the first `count` writes of a torn step, as in "term 3, then a vote for mn-1". */
 export function describeWrites({ synced, torn }: Named<StalledDisk>, count = torn.length): string {

@@ -2,6 +2,7 @@
 
 import { isPromotable, membershipOf } from "#model/raft/membership.ts";
 import type { Membership, NodeState } from "#model/raft/node.ts";
+import type { PartialMemberState } from "#traces/format/election-events.ts";
 import type { Named } from "#traces/format/member-names.ts";
 import type { TraceMemberState } from "#traces/format/model-schema.ts";
 
@@ -18,7 +19,7 @@ export function findEntry({ log: { base, runs } }: HasLog, index: number) {
 export const findTerm = (state: HasLog, index: number) => findEntry(state, index)?.term ?? null;
 
 /** Tests whether a member is a follower that takes itself for a learner. */
-export const isLearner = (name: string, state: Partial<TraceMemberState>): boolean =>
+export const isLearner = (name: string, state: PartialMemberState): boolean =>
   state.role === "follower" && computeMembership(state)?.learners.includes(name) === true;
 
 /** Tests whether a member campaigns when its election timeout expires. */
@@ -27,8 +28,8 @@ export const mayCampaign = (name: string, state: TraceMemberState): boolean =>
   isPromotable({ ...state, id: name } as unknown as NodeState, { members: [] });
 
 /** Returns the membership in effect at a member, or undefined if the membership is fixed. */
-export function computeMembership(state: Partial<TraceMemberState>): Named<Membership> | undefined {
-  if (state.log?.base.membership === undefined) return undefined;
+export function computeMembership(state: PartialMemberState): Named<Membership> | undefined {
+  if (state.log?.base.membership === undefined) return state.reported?.membership;
   // The model only compares members with each other, so their names serve as well as their numbers.
   const named = membershipOf(state as unknown as NodeState, { members: [] }) as unknown;
   const { voters, learners, outgoing } = named as Named<Membership>;

@@ -15,15 +15,12 @@ import { countBy, isEqual, uniq } from "es-toolkit";
 import type { Trace, TraceStep } from "#traces/format/documents.ts";
 import type { TraceMemberState, TraceMessage } from "#traces/format/model-schema.ts";
 import { findTerm } from "./member-state.ts";
-import type { ExecutionTimeline, TimelineStep } from "./timeline.ts";
+import type { TraceTimeline, TraceTimelineStep } from "./trace-timeline.ts";
 
 type Difference = NonNullable<TraceStep["differences"]>[number];
 
 /** Returns the timeline with only those differences. If none is left, any may be the cause, so all stay. */
-export function keepRelevantDifferences(
-  { claim }: Trace,
-  timeline: ExecutionTimeline,
-): ExecutionTimeline {
+export function keepRelevantDifferences({ claim }: Trace, timeline: TraceTimeline): TraceTimeline {
   const routineTopics = listRoutineTopics(timeline.steps);
   const isAboutSafety = safetyProperties.includes(claim.property);
 
@@ -46,7 +43,7 @@ export function keepRelevantDifferences(
   return steps.some(({ traceStep }) => traceStep.differs) ? { ...timeline, steps } : timeline;
 }
 
-function withDifferences(step: TimelineStep, kept: readonly Difference[]): TimelineStep {
+function withDifferences(step: TraceTimelineStep, kept: readonly Difference[]): TraceTimelineStep {
   const { differs, differences, ...others } = step.traceStep;
   const traceStep = kept.length > 0 ? { ...step.traceStep, differences: kept } : others;
   return { ...step, traceStep };
@@ -62,7 +59,7 @@ const minRoutineSteps = 5;
 /** Returns the first word of a field, as in "progress" for "progress of mn-1". */
 const nameTopic = ({ field }: Difference): string => field.split(" ")[0]!;
 
-function listRoutineTopics(steps: readonly TimelineStep[]): string[] {
+function listRoutineTopics(steps: readonly TraceTimelineStep[]): string[] {
   const topics = steps.flatMap(({ traceStep }) =>
     uniq(traceStep.differences?.map(nameTopic) ?? []),
   );
@@ -95,7 +92,7 @@ const safetyProperties = [
 const timingTopics = ["electionElapsed", "heartbeatElapsed", "timeout", "lead", "leadTransferee"];
 
 /** Keeps the differences by which a member stores, claims or believes something that its base would not. */
-function selectRisks(differences: readonly Difference[], step: TimelineStep): Difference[] {
+function selectRisks(differences: readonly Difference[], step: TraceTimelineStep): Difference[] {
   // Only a timeline of log lines has partial states.
   const sender = step.after.get(step.member) as TraceMemberState;
   const appends = step.traceStep.sent.filter(({ type }) => type === "MsgApp");

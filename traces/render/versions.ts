@@ -3,9 +3,10 @@
 import { isEmptyObject, omit } from "es-toolkit";
 
 import { versionField, versionOf } from "#model/cluster/variants/upgrades.ts";
-import type { ExecutionTimeline, MemberStatesByName } from "./timeline.ts";
+import type { MemberStatesByName } from "./timeline.ts";
+import type { TraceTimeline } from "./trace-timeline.ts";
 
-type Execution = Pick<ExecutionTimeline, "initial" | "steps">;
+type Execution = Pick<TraceTimeline, "initial" | "steps">;
 
 /** Moves each member's version out of `own`, and into a field that tables and pages show. */
 export function withVersions({ initial, steps }: Execution): Execution {

@@ -6,12 +6,12 @@ import type { SavedRun, SavedState } from "#checker/adapters/failures/saved-run.
 import type { PartialMemberState } from "#traces/format/election-events.ts";
 import { splitIntoConstantSpans, type SequenceDiagramLane } from "#traces/render/html/lanes.ts";
 import { Prose } from "#traces/render/html/page-helpers.tsx";
-import {
-  computeDiagramGeometry,
-  SequenceDiagram,
-  type DiagramTimeline,
-} from "#traces/render/html/sequence-diagram.tsx";
-import type { SequenceDiagramMessage, TimelineEventKind } from "#traces/render/timeline.ts";
+import { computeDiagramGeometry, SequenceDiagram } from "#traces/render/html/sequence-diagram.tsx";
+import type {
+  ExecutionTimeline as DiagramTimeline,
+  SequenceDiagramMessage,
+  TimelineEventKind,
+} from "#traces/render/timeline.ts";
 import {
   describeStep,
   isElected,
@@ -108,10 +108,11 @@ function buildTimeline(
       index,
       member: String(step.member),
       timeMs: null,
+      before: toDiagramStates(step.before),
       after: toDiagramStates(step.after),
       events: listIconKinds(step, step === violating).map((kind) => ({ kind })),
     })),
-  };
+  } as unknown as DiagramTimeline;
 }
 
 const listIconKinds = (step: PlacedStep, isViolating: boolean): TimelineEventKind[] =>
@@ -144,7 +145,9 @@ function listArrows(
       ...ends,
       type: message.type,
       term,
-      reject: undefined,
+      label: message.type,
+      details: [],
+      isPeriodic: false,
       outcome: "delivered",
       isRoutine: false,
     },

@@ -30,7 +30,7 @@ import { eventuallyRecovers } from "#checker/core/properties/recovery.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { sanitizeFileName, serializeQuorateDocument } from "#traces/format/write.ts";
 import { withEvents } from "#traces/render/counterexample.ts";
-import type { ReportPageOptions } from "#traces/render/html/page-data.ts";
+import type { ReportPageOptions } from "#traces/render/trace-page.ts";
 import type { OutputFolder } from "#traces/save/output-folder.ts";
 import { isOwnFile, removeOwnFile, saveFile } from "#traces/save/save-files.ts";
 import { toSharedPath } from "#traces/util/shared-path.ts";

@@ -19,7 +19,7 @@ import { describeWrites } from "#traces/render/disk.ts";
 import { buildTraceTimeline } from "#traces/render/from-trace.ts";
 import { computeMembership } from "#traces/render/member-state.ts";
 import { receivedMessageOf } from "#traces/render/messages.ts";
-import type { TimelineStep } from "#traces/render/timeline.ts";
+import type { TraceTimelineStep } from "#traces/render/trace-timeline.ts";
 import { formatMessageFields, formatValue } from "#traces/render/values.ts";
 import { formatDuration, wrapText } from "#traces/util/format.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
@@ -110,7 +110,7 @@ function describeOverrides(original: Trace, repeated: Trace): string[] {
 }
 
 /** Says who leads once the variant has taken those actions of the trace that it can, and since when. */
-function describeLastLeader(steps: readonly TimelineStep[]): string {
+function describeLastLeader(steps: readonly TraceTimelineStep[]): string {
   const last = steps.at(-1);
   if (last === undefined) return "It can take none of the trace's actions.";
 
@@ -122,7 +122,7 @@ function describeLastLeader(steps: readonly TimelineStep[]): string {
   return `In the replay, ${leader} ${since}.`;
 }
 
-function nameLeader(states: TimelineStep["after"]): string {
+function nameLeader(states: TraceTimelineStep["after"]): string {
   const leaders = [...states].filter(([, { up, role }]) => up && role === "leader");
   const leader = maxBy(leaders, ([, { term }]) => term!);
   return leader ? `${leader[0]} leads term ${leader[1].term}` : "no member leads";
@@ -146,7 +146,11 @@ function compareAllSteps(original: Trace, { trace, positions }: Comparison): Ste
   });
 }
 
-function compareStep(step: number, old: TimelineStep, other: TimelineStep): StepDifference | null {
+function compareStep(
+  step: number,
+  old: TraceTimelineStep,
+  other: TraceTimelineStep,
+): StepDifference | null {
   const isEvent = !isJsonEqual(outlineEvent(old), outlineEvent(other));
   if (old.description !== other.description)
     return { step, before: old.description, now: other.description, isEvent, isNarrated: true };
@@ -162,7 +166,7 @@ function compareStep(step: number, old: TimelineStep, other: TimelineStep): Step
 }
 
 /** Narrates the steps of a trace without regard to its claim or its base. */
-const listSteps = (trace: Trace): readonly TimelineStep[] =>
+const listSteps = (trace: Trace): readonly TraceTimelineStep[] =>
   buildTraceTimeline({
     ...trace,
     claim: { kind: "walk", property: trace.claim.property },
@@ -170,13 +174,13 @@ const listSteps = (trace: Trace): readonly TimelineStep[] =>
   }).steps;
 
 /** Returns what the other members can notice of a step. */
-function outlineEvent({ member, after, traceStep }: TimelineStep) {
+function outlineEvent({ member, after, traceStep }: TraceTimelineStep) {
   const { up, role, term } = after.get(member)!;
   return [up, role, term, traceStep.sent.map(({ type, to, reject }) => [type, to, reject])];
 }
 
 /** Returns what a step sends and the state that it leaves, apart from a module's own state. */
-function listEffects({ member, after, traceStep }: TimelineStep): Record<string, unknown> {
+function listEffects({ member, after, traceStep }: TraceTimelineStep): Record<string, unknown> {
   const state = after.get(member)!;
   const sent = groupBy(traceStep.sent, ({ type, to }) => `${type} to ${to}`);
 

@@ -5,11 +5,11 @@ import type { Trace } from "#traces/format/documents.ts";
 import { parseRaftLine } from "#traces/format/raft-lines.ts";
 import type { SourceLocation } from "#traces/files/location.ts";
 import { listEvents } from "#traces/render/counterexample.ts";
-import { getTraceTimeline } from "#traces/render/html/page-data.ts";
+import { getTraceTimeline } from "#traces/render/trace-page.ts";
 import { formatStepUrlHash, Prose, renderLink } from "#traces/render/html/page-helpers.tsx";
 import { abridgeLine } from "#traces/render/html/step-list.tsx";
-import type { NumberedEvent } from "#traces/render/table/rows.ts";
-import type { ExecutionTimeline, TimelineStep } from "#traces/render/timeline.ts";
+import type { NumberedEvent } from "#traces/render/story/rows.ts";
+import type { TraceTimeline, TraceTimelineStep } from "#traces/render/trace-timeline.ts";
 import { formatCountWithNoun } from "#traces/util/format.ts";
 import { Cited, TableHead } from "./parts.tsx";
 import { traceNames } from "./traces.ts";
@@ -53,7 +53,7 @@ export function MatchedEvents({ trace, files, hasLinks }: MatchedEventsProps) {
 
 interface EventRowProps extends Omit<MatchedEventsProps, "trace"> {
   readonly event: NumberedEvent;
-  readonly timeline: ExecutionTimeline;
+  readonly timeline: TraceTimeline;
 }
 
 function EventRow({ event, timeline, files, hasLinks }: EventRowProps) {
@@ -85,7 +85,7 @@ interface MatchedLine {
 }
 
 /** Lists the lines of a step that were found in the real logs. */
-function listMatchedLines({ member, lines }: TimelineStep): MatchedLine[] {
+function listMatchedLines({ member, lines }: TraceTimelineStep): MatchedLine[] {
   return lines.flatMap(({ location, text }) => (location ? { location, member, text } : []));
 }
 

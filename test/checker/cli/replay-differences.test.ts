@@ -8,7 +8,8 @@ import { specify } from "#test/support/specify.ts";
 import type { Trace, TraceStep } from "#traces/format/documents.ts";
 import type { TraceMemberState, TraceMessage } from "#traces/format/model-schema.ts";
 import * as fromTrace from "#traces/render/from-trace.ts";
-import type { MemberStatesByName, TimelineStep } from "#traces/render/timeline.ts";
+import type { MemberStatesByName } from "#traces/render/timeline.ts";
+import type { TraceTimelineStep } from "#traces/render/trace-timeline.ts";
 
 type State = Partial<TraceMemberState>;
 
@@ -27,7 +28,7 @@ const follower: State = { up: true, role: "follower", term: 1, electionElapsed: 
 const listStates = ({ a, b }: Step = {}): MemberStatesByName =>
   new Map(Object.entries({ a: { ...follower, ...a }, b: { ...follower, ...b } }));
 
-const toTimelineSteps = (steps: readonly Step[]): TimelineStep[] =>
+const toTimelineSteps = (steps: readonly Step[]): TraceTimelineStep[] =>
   steps.map(
     ({ text = "Waits.", timeMs = null, sent = [], action = example.steps[0]!.action }, index) => ({
       index,
@@ -37,6 +38,9 @@ const toTimelineSteps = (steps: readonly Step[]): TimelineStep[] =>
       events: [],
       lines: [],
       description: text,
+      isNotable: true,
+      holdsPlayback: true,
+      isMinor: false,
       before: listStates(steps[index - 1]),
       after: listStates(steps[index]),
       traceStep: { ...example.steps[0]!, sent, action },

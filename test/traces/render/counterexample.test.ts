@@ -13,7 +13,7 @@ import { buildTraceTimeline } from "#traces/render/from-trace.ts";
 import { renderTracePage } from "#checker/playground/page.ts";
 import { summarizeStepRanges } from "#traces/render/summarize.ts";
 import { formatLog, formatValue } from "#traces/render/values.ts";
-import { getTraceTimeline } from "#traces/render/html/page-data.ts";
+import { getTraceTimeline } from "#traces/render/trace-page.ts";
 import { findCounterexample } from "./traces.ts";
 
 const path = "traces/examples/livelock.trace.json";

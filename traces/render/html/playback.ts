@@ -9,8 +9,6 @@
 import { clamp } from "es-toolkit";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 
-import { findCandidate } from "#traces/render/narration.ts";
-import { isNotable } from "#traces/render/summarize.ts";
 import type { ExecutionTimeline, TimelineStep } from "#traces/render/timeline.ts";
 import { formatStepUrlHash, readStepFromUrl } from "./page-helpers.tsx";
 
@@ -121,28 +119,14 @@ function useStepFromUrl(select: (step: number) => void): void {
   });
 }
 
-const isEvent = (step: TimelineStep): boolean =>
-  isNotable(step) || step.lines.length > 0 || findCandidate(step.events) !== undefined;
-
 /** Returns the next step worth showing: an event, the end of a tick, or the last. */
 function findNextFrame({ steps }: ExecutionTimeline, current: number): number {
   const endsTick = ({ index, tick }: TimelineStep) => (steps[index + 1]?.tick ?? Infinity) > tick;
-  return steps.findIndex((step) => step.index > current && (isEvent(step) || endsTick(step)));
+  return steps.findIndex((step) => step.index > current && (step.holdsPlayback || endsTick(step)));
 }
 
 /** How long a step stays on the screen: long enough to follow an event, or to see a timer move. */
-const findFrameMs = (step: TimelineStep | undefined): number => (step && isEvent(step) ? 700 : 400);
+const findFrameMs = (step: TimelineStep | undefined): number => (step?.holdsPlayback ? 700 : 400);
 
 export const prefersReducedMotion = (): boolean =>
   matchMedia("(prefers-reduced-motion: reduce)").matches;
-
-/** Returns a timeline as it stood after step `last`, when later deliveries were still in flight. */
-export function cutTimeline(timeline: ExecutionTimeline, last: number): ExecutionTimeline {
-  const arrows = timeline.arrows
-    .filter(({ sendStep }) => sendStep <= last)
-    .map((arrow): typeof arrow =>
-      (arrow.endStep ?? last) > last ? { ...arrow, endStep: null, outcome: "inFlight" } : arrow,
-    );
-  const markers = timeline.markers?.filter(({ step }) => step <= last + 1);
-  return { ...timeline, steps: timeline.steps.slice(0, last + 1), arrows, markers };
-}

@@ -4,9 +4,12 @@ import { intersection } from "es-toolkit";
 
 import { formatList } from "#traces/util/format.ts";
 import { computeMembership } from "#traces/render/member-state.ts";
-import type { MemberStatesByName } from "#traces/render/timeline.ts";
+import type {
+  DatedInvolvedMember,
+  ExplainedViolation,
+  MemberStatesByName,
+} from "#traces/render/timeline.ts";
 import { formatVoters } from "#traces/render/values.ts";
-import type { ExplainedViolation, DatedInvolvedMember } from "#traces/render/violation.ts";
 import { EventIcon } from "./icons.tsx";
 import { Prose, formatStepUrlHash } from "./page-helpers.tsx";
 

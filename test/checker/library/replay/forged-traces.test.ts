@@ -16,7 +16,7 @@ import type { ClusterStep } from "#model/cluster/path.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { createCluster } from "#model/reductions/compose.ts";
 import { recordTrace } from "#traces/format/record.ts";
-import { buildPageHeaderData } from "#traces/render/html/page-data.ts";
+import { buildPageHeaderData } from "#traces/render/trace-page.ts";
 import { upgradeTrace } from "#traces/format/upgrade.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { runQuorate } from "#test/checker/cli/in-process.ts";

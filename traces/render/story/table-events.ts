@@ -11,17 +11,14 @@ import { difference, isEqual, isNumber, partition } from "es-toolkit";
 import type { PartialMemberState } from "#traces/format/election-events.ts";
 import { narrate } from "#traces/render/narration.ts";
 import { groupByCampaign, isNotable } from "#traces/render/summarize.ts";
-import type {
-  ExecutionTimeline,
-  TimelineEventKind,
-  TimelineStep,
-} from "#traces/render/timeline.ts";
+import type { TimelineEventKind } from "#traces/render/timeline.ts";
+import type { TraceTimeline, TraceTimelineStep } from "#traces/render/trace-timeline.ts";
 import { classifyEvent, type EventSubject } from "./event-kinds.ts";
-import { listFacets, type Facets } from "./facets.ts";
+import { listFacets, type Facets } from "./select-facets.ts";
 
 export interface TableEvent extends EventSubject {
-  readonly first: TimelineStep;
-  readonly last: TimelineStep;
+  readonly first: TraceTimelineStep;
+  readonly last: TraceTimelineStep;
   /** The indexes of its steps. */
   readonly steps: readonly number[];
   readonly text: string;
@@ -30,10 +27,10 @@ export interface TableEvent extends EventSubject {
   readonly changesCells: boolean;
 }
 
-export function listTableEvents(timeline: ExecutionTimeline, facets: Facets): TableEvent[] {
+export function listTableEvents(timeline: TraceTimeline, facets: Facets): TableEvent[] {
   const decisive = findDecisiveSteps(timeline);
-  const needsRow = (step: TimelineStep) => decisive.has(step.index) || earnsRow(step, facets);
-  const keepsLogEvents = ({ index, traceStep }: TimelineStep) =>
+  const needsRow = (step: TraceTimelineStep) => decisive.has(step.index) || earnsRow(step, facets);
+  const keepsLogEvents = ({ index, traceStep }: TraceTimelineStep) =>
     facets.log !== null || traceStep.differs !== undefined || decisive.has(index);
 
   const toldSteps = timeline.steps
@@ -57,7 +54,7 @@ export function listTableEvents(timeline: ExecutionTimeline, facets: Facets): Ta
  * Returns the indexes of the steps that change a member in the cycle of a change. Any of them may be the one
  * that undoes all progress, and it need not show in a cell: a rejection may only reset a leader's next index.
  */
-function findDecisiveSteps({ steps, cycleStart }: ExecutionTimeline): Set<number> {
+function findDecisiveSteps({ steps, cycleStart }: TraceTimeline): Set<number> {
   const departsFromBase = steps.some(({ traceStep }) => traceStep.differs);
   if (cycleStart === null || !departsFromBase) return new Set();
   const changing = steps.slice(cycleStart).filter(changesMember);
@@ -67,13 +64,13 @@ function findDecisiveSteps({ steps, cycleStart }: ExecutionTimeline): Set<number
 /** Every tick or heartbeat changes these fields. */
 const routineFields = ["electionElapsed", "heartbeatElapsed", "timeout", "timeoutOpen", "inbox"];
 
-function changesMember(step: TimelineStep): boolean {
+function changesMember(step: TraceTimelineStep): boolean {
   const fields = Object.keys(step.traceStep.changes.members[step.member] ?? {});
   return difference(fields, routineFields).some((field) => field !== "own" || !countsTick(step));
 }
 
 /** Tests whether a step is a tick that only counts up or down in a module's own state, as a timer does. */
-function countsTick({ member, before, after, traceStep }: TimelineStep): boolean {
+function countsTick({ member, before, after, traceStep }: TraceTimelineStep): boolean {
   const old = before.get(member)!.own ?? traceStep.declaredOwn;
   // A state lacks `own` if that has its declared value again, as after a reset.
   const current = after.get(member)!.own;
@@ -94,24 +91,27 @@ const minorKinds: readonly TimelineEventKind[] = [
   "ignoredOldLeader",
 ];
 
-const omitEvents = (step: TimelineStep, kinds: readonly TimelineEventKind[]): TimelineStep => ({
+const omitEvents = (
+  step: TraceTimelineStep,
+  kinds: readonly TimelineEventKind[],
+): TraceTimelineStep => ({
   ...step,
   events: step.events.filter(({ kind }) => !kinds.includes(kind)),
 });
 
-const earnsRow = (step: TimelineStep, facets: Facets): boolean =>
+const earnsRow = (step: TraceTimelineStep, facets: Facets): boolean =>
   changesCell(step, facets) || isNotable(omitEvents(step, minorKinds));
 
-function changesCell({ member, before, after }: TimelineStep, facets: Facets): boolean {
+function changesCell({ member, before, after }: TraceTimelineStep, facets: Facets): boolean {
   const [old, current] = [before.get(member)!, after.get(member)!];
   return listFacets(facets).some(({ format }) => format(old) !== format(current));
 }
 
 /** A campaign that spans the start of a cycle is two events, because only its second part repeats there. */
 function splitAtCycle(
-  groups: TimelineStep[][],
-  { cycleStart }: ExecutionTimeline,
-): TimelineStep[][] {
+  groups: TraceTimelineStep[][],
+  { cycleStart }: TraceTimeline,
+): TraceTimelineStep[][] {
   if (cycleStart === null) return groups;
   return groups
     .flatMap((group) => partition(group, ({ index }) => index < cycleStart))
@@ -122,7 +122,7 @@ function splitAtCycle(
  * Adds to an election that "its first entry makes b's log stale", if b is later rejected for that reason.
  * A table without logs would not show why a member that began up to date can no longer win.
  */
-export function explainStaleLog(event: TableEvent, timeline: ExecutionTimeline): TableEvent {
+export function explainStaleLog(event: TableEvent, timeline: TraceTimeline): TableEvent {
   const election = event.steps
     .map((index) => timeline.steps[index]!)
     .find(({ events }) => events.some(({ kind }) => kind === "elected"));
@@ -133,8 +133,8 @@ export function explainStaleLog(event: TableEvent, timeline: ExecutionTimeline):
 
 /** Finds a candidate that has always had the winner's old log, and is rejected for lack of its new entry. */
 function findOutdatedCandidate(
-  election: TimelineStep,
-  { steps, initial }: ExecutionTimeline,
+  election: TraceTimelineStep,
+  { steps, initial }: TraceTimeline,
 ): string | undefined {
   const oldEnd = election.before.get(election.member)!;
   const wonTerm = election.after.get(election.member)!.term;

@@ -12,9 +12,10 @@ import { chunk, countBy, groupBy, sortBy, uniq } from "es-toolkit";
 import type { TraceStep } from "#traces/format/documents.ts";
 import { describeCircumstances, describeDifferences } from "#traces/render/differing-steps.ts";
 import { receivedMessageOf } from "#traces/render/messages.ts";
-import type { MemberStatesByName, TimelineStep } from "#traces/render/timeline.ts";
+import type { MemberStatesByName } from "#traces/render/timeline.ts";
+import type { TraceTimelineStep } from "#traces/render/trace-timeline.ts";
 import { formatList } from "#traces/util/format.ts";
-import type { Row } from "./layout.ts";
+import type { Row } from "#traces/render/table/layout.ts";
 import type { TableEvent } from "./table-events.ts";
 
 /** The label of a row that says how the step above it differs from the base. */
@@ -71,7 +72,7 @@ const createEventRow = ({ number, first, last, text }: NumberedEvent): Row => ({
 
 /** Returns one remark for the losses without a row, as in "lost messages: 4 from a to b (after event 3)". */
 export function summarizeLosses(
-  steps: readonly TimelineStep[],
+  steps: readonly TraceTimelineStep[],
   events: readonly NumberedEvent[],
 ): Row[] {
   const losses = steps.flatMap(({ index, events: [input] }) =>

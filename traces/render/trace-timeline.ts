@@ -1,0 +1,12 @@
+/** The timeline of a trace also has the model's own steps, from which its sentences and its table are derived. */
+
+import type { TraceStep } from "#traces/format/documents.ts";
+import type { ExecutionTimeline, TimelineStep } from "./timeline.ts";
+
+export interface TraceTimeline extends ExecutionTimeline {
+  readonly steps: readonly TraceTimelineStep[];
+}
+
+export interface TraceTimelineStep extends TimelineStep {
+  readonly traceStep: TraceStep;
+}
