@@ -1,11 +1,17 @@
 /** Says what remains of a task in which something was thrown, whichever executor has run it. */
 
+import {
+  afterCrash,
+  afterError,
+  afterLimit,
+  afterRefusal,
+  type Decision,
+} from "#checker/answer/decide-verdict.ts";
 import { LimitReachedError } from "#checker/core/explore/limits.ts";
 import { UnsupportedModuleError } from "#checker/core/variant-steps/step-call.ts";
 import { NoStartError } from "#checker/variants/declarations/design.ts";
 import { describeUserError } from "#checker/variants/loading/stack-frames.ts";
-import { afterCrash, afterError, afterLimit, afterRefusal } from "./decide-verdict.ts";
-import type { Decision, Result } from "./result.ts";
+import type { Result } from "./result.ts";
 
 export function afterThrow(error: unknown): Decision {
   if (error instanceof LimitReachedError) return afterLimit(error.stopReason);

@@ -1,5 +1,5 @@
 /**
- * Keeps a check from passing a rule that the user has given, and that has had no effect.
+ * Finds a rule that the user has given, and that can have no effect.
  *
  *     check etcd-3.6+no-fsync --scenario rejoin     UNKNOWN, because no member loses power in rejoin
  *     check my-port.mjs                             an error, if its own code bypasses a rule that it declares
@@ -7,27 +7,21 @@
 
 import { attempt, uniq, without } from "es-toolkit";
 
+import type { GivenRule } from "#checker/answer/gaps.ts";
 import { listChangedRules } from "#checker/core/variant-steps/base-rules.ts";
 import { findBypassedRule, listRulesOfStep } from "#checker/methods/sampling/bypassed-rules.ts";
 import type { SampleScope } from "#checker/methods/scopes.ts";
-import {
-  findMissingOccasion,
-  findUnsupportedOccasion,
-  type Occasion,
-} from "#checker/options/idle-rules.ts";
+import { findMissingOccasion, findUnsupportedOccasion } from "#checker/options/idle-rules.ts";
 import { findRuleOfSuffix } from "#checker/options/suffixes.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import { isChangeInCode } from "./coverage.ts";
-import { codeCoverage, findCulprit, wholeCheck } from "./decide-answer.ts";
 import type { Question } from "./question.ts";
-import type { Result, Row } from "./result.ts";
 import { randomFaults, type Search } from "./suite/searches.ts";
 import type { Task } from "./task.ts";
 
 /** A rule as the user has written it, such as "+no-fsync" or "the rule fsync". */
-interface GivenRule {
+interface WrittenRule {
   readonly text: string;
   readonly rule: string;
 }
@@ -65,41 +59,31 @@ export function rejectUnsupportedSuffixes({ variant }: Question): void {
   }
 }
 
-/**
- * Returns a result for a rule whose occasion was missing, if the tasks were all about single scenarios.
- *
- * A suffix is a question by itself, so each must be tested. A JSON variant, a module and a scenario file describe
- * a whole library or release, of which no scenario tests every rule. They are UNKNOWN only if nothing else is left.
- */
-export function assessGivenRules(row: Row, tasks: readonly Task[]): Result[] {
+/** Lists the user's rules, if the tasks are all about single scenarios. Any other search has every occasion. */
+export function listGivenRules(variant: RaftVariant, tasks: readonly Task[]): GivenRule[] {
   const hasOnlyScenarios = tasks.every(({ scope }) => ["scenario", "latency"].includes(scope.kind));
-  if (tasks.length === 0 || !hasOnlyScenarios || findCulprit(row) !== undefined) return [];
+  if (tasks.length === 0 || !hasOnlyScenarios) return [];
 
-  const { variant } = row.question;
   const setups = tasks.map(({ setup }) => setup);
-  const listIdle = (rules: readonly GivenRule[]) =>
-    rules.flatMap(({ text, rule }) => {
-      const occasion = findMissingOccasion(rule, setups);
-      return occasion === undefined ? [] : { text, occasion };
-    });
-
-  const [suffix] = listIdle(listSuffixes(variant));
-  if (suffix !== undefined) return [report(suffix, "unknown")];
-
-  const described = listDescribedRules(variant, setups[0]!);
-  const idle = listIdle(described);
-  if (idle.length === 0) return [];
-  const isWholeChange = idle.length === described.length && !isChangeInCode(variant);
-  return [report(idle[0]!, isWholeChange ? "unknown" : "not checked")];
+  function examine({ text, rule }: WrittenRule, isSuffix: boolean): GivenRule {
+    const occasion = findMissingOccasion(rule, setups);
+    if (occasion === undefined) return { isSuffix };
+    const idleReason = `${text} has no effect without ${occasion.noun}, so test it with ${occasion.options}`;
+    return { isSuffix, idleReason };
+  }
+  return [
+    ...listSuffixes(variant).map((each) => examine(each, true)),
+    ...listDescribedRules(variant, setups[0]!).map((each) => examine(each, false)),
+  ];
 }
 
-const listSuffixes = ({ name }: RaftVariant): GivenRule[] =>
+const listSuffixes = ({ name }: RaftVariant): WrittenRule[] =>
   (name.match(/\+[^+]+/g) ?? []).flatMap((text) => {
     const rule = findRuleOfSuffix(text);
     return rule === undefined ? [] : { text, rule };
   });
 
-function listDescribedRules(variant: RaftVariant, { scenario }: ModelSetup): GivenRule[] {
+function listDescribedRules(variant: RaftVariant, { scenario }: ModelSetup): WrittenRule[] {
   const names = uniq([
     ...listChangedRules(variant),
     ...Object.keys(variant.replacedRules ?? {}),
@@ -110,12 +94,4 @@ function listDescribedRules(variant: RaftVariant, { scenario }: ModelSetup): Giv
     text: `the rule ${rule}`,
     rule,
   }));
-}
-
-function report(
-  { text, occasion }: { text: string; occasion: Occasion },
-  verdict: "unknown" | "not checked",
-): Result {
-  const reason = `${text} has no effect without ${occasion.noun}, so test it with ${occasion.options}`;
-  return { search: wholeCheck, property: codeCoverage, verdict, reason, cause: "idleRule" };
 }

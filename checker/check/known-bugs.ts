@@ -2,7 +2,7 @@
  * Lists the reported bugs that the rules of a release have, and that its plain check finds.
  *
  * A larger cluster can hide such a bug. The stale read of etcd 3.5.21 shows within seconds with three
- * members, but with five, the search reaches its size first. decide-answer.ts keeps that from being a PASS.
+ * members, but with five, the search reaches its size first. ../answer/gaps.ts keeps that from being a PASS.
  */
 
 import { compact } from "es-toolkit";

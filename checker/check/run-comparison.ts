@@ -1,5 +1,6 @@
 /** Answers the task that compares a change with its base. The core checks one model, so it has no part in that. */
 
+import type { Decision } from "#checker/answer/decide-verdict.ts";
 import { confirmFinding } from "#checker/core/confirm.ts";
 import type { Limits } from "#checker/core/explore/limits.ts";
 import { claimViolation, isViolated } from "#checker/core/findings/finding.ts";
@@ -11,7 +12,7 @@ import { runWithoutCoverage } from "#checker/variants/coverage/coverage.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { listBounds, withSizes } from "./bounds.ts";
 import { describeDifference } from "./report/comparison.ts";
-import type { Decision, Result } from "./result.ts";
+import type { Result } from "./result.ts";
 import type { Task } from "./task.ts";
 
 /** Returns the comparison. If a member of the change panics, it returns a result for NoPanic too. */

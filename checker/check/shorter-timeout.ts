@@ -11,7 +11,7 @@ import { omit } from "es-toolkit";
 import { minStableElectionTick } from "#checker/methods/recovery/livelocks.ts";
 import { isJsonFile } from "#checker/options/user-files.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import { decideAnswer, findCulprit } from "./decide-answer.ts";
+import { decideAnswer, findCulprit } from "./culprits.ts";
 import { planCheck, type Plan } from "./plan.ts";
 import { withOptions, type Question } from "./question.ts";
 import type { Row } from "./result.ts";

@@ -1,4 +1,4 @@
-/** Finds what keeps a property from being checked in a search. decide-verdict.ts says what that means for it. */
+/** Finds what keeps a property from being checked in a search. ../answer says what that means for it. */
 
 import { withPremises } from "#checker/core/properties/implications.ts";
 import { eventuallyStableLeader } from "#checker/core/properties/progress-properties.ts";
@@ -10,7 +10,7 @@ import { hasPowerLosses } from "#model/cluster/scenarios/scenarios.ts";
 import { findTimingConflict } from "#model/cluster/timers/timing.ts";
 import { describeLack, findUnsupportedUse } from "#model/cluster/variants/unsupported.ts";
 import { isRollingRestart } from "#model/cluster/variants/upgrades.ts";
-import type { SkipReason } from "./decide-verdict.ts";
+import type { SkipReason } from "#checker/answer/decide-verdict.ts";
 import type { Search } from "./suite/searches.ts";
 
 export const excludesStart = "the module's allowsStart or quorum excludes the initial state";
@@ -52,7 +52,7 @@ export function findSkipReason(
 /**
  * Whoever upgrades from etcd 3.3 to 3.4 must skip the livelock that both have after a fault. A rolling restart
  * causes no fault, so the elections of those restarts may still have a worst case, and a healthy mixture must
- * still commit a write. If they livelock too, the result is skipped afterwards (see decide-verdict.ts).
+ * still commit a write. If they livelock too, the result is skipped afterwards (see ../answer/decide-verdict.ts).
  */
 function outlastsPremise({ setup, progressOptions }: Search, property: Property): boolean {
   if (!isRollingRestart(setup.scenario)) return false;

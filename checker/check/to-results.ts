@@ -1,7 +1,8 @@
-/** Turns the conclusions of the core into the results of a task. decide-verdict.ts decides, and this file adds the evidence. */
+/** Turns the conclusions of the core into the results of a task. ../answer decides, and this file adds the evidence. */
 
 import { compact, sumBy, uniq } from "es-toolkit";
 
+import type { Coverage } from "#checker/answer/coverage.ts";
 import type { CheckedModel } from "#checker/core/check-model.ts";
 import { noteAskedSettings } from "#checker/core/exhaustive/traces/asked-settings.ts";
 import { isResourceLimit } from "#checker/core/explore/limits.ts";
@@ -22,8 +23,8 @@ import {
   decideVerdict,
   failsBySkippedPremise,
   isReported,
-} from "./decide-verdict.ts";
-import type { Coverage, Evidence, Provenance, Result } from "./result.ts";
+} from "#checker/answer/decide-verdict.ts";
+import type { Evidence, Provenance, Result } from "./result.ts";
 import { markCutShort, type Task } from "./task.ts";
 
 /** Returns a result for each conclusion that the task reports. */
@@ -50,7 +51,7 @@ export function toResults(
 
       const result = {
         ...subject,
-        ...decideVerdict(task, conclusion),
+        ...decideVerdict(task, conclusion, (reason) => describeWithAdvice(reason, task)),
         ...evidence,
         bounds: narrowBounds(bounds, conclusion.finding),
         ...(picture && conclusion.finding.property === eventuallyStableLeader && { picture }),
@@ -58,6 +59,15 @@ export function toResults(
       };
       return lackedResources ? markCutShort(result) : result;
     });
+}
+
+/** The capacity of a channel grows with the delay, so a fixed number could be lower than the one in effect. */
+function describeWithAdvice(reason: Reason, { setup }: Task): string {
+  // `--set capacity` cannot be combined with `--from`.
+  if (reason.kind !== "capacity" || setup.variant.rollout !== undefined)
+    return describeReason(reason);
+  const { capacity } = setup.searchConfig.bounds;
+  return `${describeReason(reason)}. To allow more than ${capacity}, use --set capacity=${4 * capacity}, which checks only one scenario`;
 }
 
 /** A proof may cover less than its scope. */

@@ -1,4 +1,4 @@
-import type { Answer } from "#checker/check/decide-answer.ts";
+import type { Answer } from "#checker/answer/decide.ts";
 
 export const exitCodes = { pass: 0, fail: 1, unknown: 3 } as const satisfies Record<Answer, number>;
 

@@ -39,8 +39,6 @@ interface Strategy {
   readonly methods?: readonly Method[];
   /** Tests whether a finding ends the check, although properties may still be undecided. */
   readonly isFinal?: (finding: Finding) => boolean;
-  /** Tests whether the remaining methods are left out after a run. What is undecided then stays so. */
-  readonly isLastRun?: (run: MethodRun) => boolean;
   /** Receives all that is known while the check goes on, in case it never returns. */
   readonly onDecided?: (soFar: CheckedModel) => void;
 }
@@ -56,7 +54,7 @@ export interface CheckedModel {
 export async function checkModel(
   problem: Problem,
   givenLimits = new Limits(),
-  { methods = exhaustiveSearches, isFinal = () => false, isLastRun, onDecided }: Strategy = {},
+  { methods = exhaustiveSearches, isFinal = () => false, onDecided }: Strategy = {},
 ): Promise<CheckedModel> {
   const runs: MethodRun[] = [];
   // A final finding also ends the search that has announced it.
@@ -76,7 +74,7 @@ export async function checkModel(
       const part = { ...problem, properties, proved: listProved(problem, runs) };
       const run = await runMethod(method, part, limits, record);
       record(run);
-      if (isOver || isLastRun?.(run)) return conclude();
+      if (isOver) return conclude();
     }
   }
   return conclude();

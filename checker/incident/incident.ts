@@ -10,8 +10,8 @@
  * the explanation first.
  */
 
+import type { Answer } from "#checker/answer/decide.ts";
 import type { Executor } from "#checker/check/task.ts";
-import type { Answer } from "#checker/check/decide-answer.ts";
 import type { Limits } from "#checker/core/explore/limits.ts";
 import type { LogHistory } from "#checker/incident/logs/history/history.ts";
 import { analyzeLogs, type AnalysisOptions } from "./explain/analysis.ts";

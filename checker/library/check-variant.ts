@@ -2,16 +2,13 @@
 
 import { isPlainObject, pick } from "es-toolkit";
 
+import type { Answer } from "#checker/answer/decide.ts";
 import {
   checkOptionSchemas,
   flagNames,
   type CheckOptions as QuestionOptions,
 } from "#checker/check/check-options.ts";
-import {
-  findFatalError,
-  selectForEachProperty,
-  type Answer,
-} from "#checker/check/decide-answer.ts";
+import { findFatalError, selectForEachProperty } from "#checker/check/culprits.ts";
 import { computeDeadlineMs } from "#checker/check/executors/default-limits.ts";
 import { createLocalExecutor } from "#checker/check/executors/this-thread.ts";
 import { planCheck } from "#checker/check/plan.ts";

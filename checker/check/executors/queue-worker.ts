@@ -9,8 +9,9 @@ import { once } from "node:events";
 
 import { delay, memoize, noop, uniq } from "es-toolkit";
 
+import { isViolation } from "#checker/answer/result.ts";
 import { rethrowCrash } from "#checker/check/failures.ts";
-import { isViolation, type Result } from "#checker/check/result.ts";
+import type { Result } from "#checker/check/result.ts";
 import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
 import { formatList } from "#traces/util/format.ts";

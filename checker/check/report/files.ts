@@ -17,15 +17,10 @@ import { basename, dirname, join } from "node:path";
 
 import { attempt, omit, uniq } from "es-toolkit";
 
+import { isViolation } from "#checker/answer/result.ts";
 import type { Question } from "#checker/check/question.ts";
-import {
-  hasSuspectedRun,
-  isViolation,
-  sortResults,
-  type Result,
-  type Row,
-} from "#checker/check/result.ts";
-import { findCulprit } from "#checker/check/decide-answer.ts";
+import { hasSuspectedRun, sortResults, type Result, type Row } from "#checker/check/result.ts";
+import { findCulprit } from "#checker/check/culprits.ts";
 import { eventuallyRecovers } from "#checker/core/properties/recovery.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { sanitizeFileName, serializeQuorateDocument } from "#traces/format/write.ts";

@@ -2,9 +2,10 @@
 
 import { compact } from "es-toolkit";
 
-import { findCulprit } from "#checker/check/decide-answer.ts";
+import { isAboutSafety, isViolation } from "#checker/answer/result.ts";
+import { findCulprit } from "#checker/check/culprits.ts";
 import { describeBug, listFoundBugs } from "#checker/check/known-bugs.ts";
-import { isAboutSafety, isViolation, type Row } from "#checker/check/result.ts";
+import type { Row } from "#checker/check/result.ts";
 import { hasReason } from "#checker/core/findings/finding.ts";
 import { eventuallyStableLeader } from "#checker/core/properties/progress-properties.ts";
 import { findProperty } from "#checker/core/properties/properties.ts";

@@ -2,10 +2,11 @@
 
 import { compact, partition } from "es-toolkit";
 
+import type { Verdict } from "#checker/answer/result.ts";
 import { RecoveryPlot } from "#checker/check/figures/recovery-plot.tsx";
 import { StateSpaces } from "#checker/check/figures/state-spaces.tsx";
-import type { Row, Verdict } from "#checker/check/result.ts";
-import { decideAnswer, findCulprit } from "#checker/check/decide-answer.ts";
+import type { Row } from "#checker/check/result.ts";
+import { decideAnswer, findCulprit } from "#checker/check/culprits.ts";
 import type { StateSpace } from "#checker/core/findings/state-space.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { Prose } from "#traces/render/html/page-helpers.tsx";

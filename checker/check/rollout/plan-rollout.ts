@@ -8,6 +8,7 @@
 
 import { attempt, difference, omit } from "es-toolkit";
 
+import type { Role } from "#checker/answer/roles.ts";
 import { listModuleInvariants } from "#checker/core/variant-steps/loaded-module.ts";
 import { findLeftovers } from "#checker/methods/recovery/finished-rollout.ts";
 import { findProperties } from "#checker/options/property-files.ts";
@@ -28,12 +29,20 @@ export const askAboutNew = (question: Question): Question => ({
   variant: question.variant.rollout!.to,
 });
 
+/** The role that each task of that question has in the rollout's check. The others only give advice. */
+const adoptedRoles: Partial<Record<Role, Role>> = {
+  required: "prerequisite",
+  attempt: "refuter",
+  shortcut: "shortcut",
+};
+
 /** Returns a task of that question as a part of the rollout's check, or nothing if it only gives advice. */
 export function adoptTask(task: Task): Task[] {
-  const { search, scope, affectsAnswer, unlessProved } = task;
-  if (!affectsAnswer || scope.kind === "latency") return [];
+  const { search, scope, unlessProved } = task;
+  const role = adoptedRoles[task.role];
+  if (role === undefined || scope.kind === "latency") return [];
   const fallback = unlessProved !== undefined && { unlessProved: newPrefix + unlessProved };
-  return [{ ...task, search: adoptSearch(search), ...fallback, endsAt: "anyViolation" }];
+  return [{ ...task, search: adoptSearch(search), ...fallback, role, endsAt: "anyViolation" }];
 }
 
 const newPrefix = "new/";

@@ -10,10 +10,11 @@
 
 import { compact, difference, partition, sumBy, union, uniq, uniqBy } from "es-toolkit";
 
+import { isAboutSafety } from "#checker/answer/result.ts";
 import { formatBounds } from "#checker/check/bounds.ts";
 import { rolloutIds } from "#checker/check/suite/everyday-faults.ts";
 import { leftBehindId } from "./plan-rollout.ts";
-import { isAboutSafety, type Result, type Row } from "#checker/check/result.ts";
+import type { Result, Row } from "#checker/check/result.ts";
 import { findPremise } from "#checker/core/properties/implications.ts";
 import { eventuallyCommitted } from "#checker/core/properties/progress-properties.ts";
 import { findProperty, safetyProperties } from "#checker/core/properties/properties.ts";

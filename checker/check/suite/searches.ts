@@ -37,12 +37,15 @@ import { mayLoseWrites } from "#model/raft/disk.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { selectAllowedSetup, selectArrangement, selectSampledSizes } from "./allowed-clusters.ts";
-import type { SkipReason } from "#checker/check/decide-verdict.ts";
+import type { SkipReason } from "#checker/answer/decide-verdict.ts";
 import { isAboutOneScenario, type Question } from "#checker/check/question.ts";
 import type { SearchName } from "#checker/check/result.ts";
 import type { Task } from "#checker/check/task.ts";
 
-export interface Search extends Pick<Task, "scope" | "setup" | "maxStates" | "tolerates"> {
+export interface Search extends Pick<
+  Task,
+  "scope" | "setup" | "maxStates" | "tolerates" | "unlessProved"
+> {
   readonly name: SearchName;
   readonly progressOptions?: Task["progressOptions"];
   /** Why nothing can be asked of this variant here. */
@@ -258,6 +261,12 @@ export const shortRejoinName = "rejoin-2-behind";
  */
 export const shortRejoin: SearchLister = (question) =>
   searchOf(buildAskedSetup(question, { scenario: shortRejoinName }));
+
+/** The same, as a fallback for rejoin itself. */
+export const shortRejoinFallback: SearchLister = (question) => {
+  const [{ name }] = scenario(question) as [Search];
+  return shortRejoin(question).map((search) => ({ ...search, unlessProved: name.id }));
+};
 
 // Proofs
 
@@ -493,7 +502,11 @@ export const baseComparison: SearchLister = (question) => {
   } = question.options;
   const sizes = selectSampledSizes(question, [3, 2, 5, 4]);
   const scope = { kind: "againstBase", sizes, latencyMs: latency, seed, effort } as const;
-  const name = { kind: "stories", id: "stories", where: "against its base" } as const;
+  const name = {
+    kind: "baseComparison",
+    id: "base-comparison",
+    where: "against its base",
+  } as const;
   if (question.variant.base !== undefined) return [{ name, scope, setup }];
 
   const reason = `${question.variant.name} is a release, and only a module, a JSON variant or a mutant has a base`;

@@ -60,6 +60,7 @@ import {
   scenarioWithinTiming,
   setsTimers,
   shortRejoin,
+  shortRejoinFallback,
   simulation,
   baseComparison,
   timedFaults,
@@ -90,7 +91,8 @@ function listInvariantLines({ customProperties }: Question): Line[] {
     .map(([searches, , policy]) => [searches, [own], policy]);
 }
 
-const { main, extra, baseline, required, attempt, advice } = policies;
+const { main, extra, baseline, required, attempt, advice, refuter, prerequisite, shortcut } =
+  policies;
 
 // A proof that fails is a hint of a bug, so further searches then look for it. Some of them ask more than
 // the proof shows. A check that leaves them out claims nothing about that.
@@ -152,8 +154,6 @@ function hasUnaskedWrite(question: Question): boolean {
 
 const isRollout = ({ variant }: Question) => variant.rollout !== undefined;
 
-const isQuick = ({ options }: Question) => options.quick === true;
-
 const unless: typeof when = (applies, searches) => when(negate(applies), searches);
 
 // The sizes of the searches
@@ -192,13 +192,10 @@ const largeRejoin = when(hasLargeCluster, scenario);
 const catchUpBySnapshot = catchUpIn("rejoin-far-behind");
 
 /**
- * A change may cross the 1,034 entries that the follower lacks in rejoin one by one. Where that is too large, the
- * search is repeated with a short lag, and only one run crosses the long one. A quick check gives up sooner.
+ * A change may cross the 1,034 entries that the follower lacks in rejoin one by one, which no search can follow.
+ * So for a change that search is an attempt, like a proof, and its fallback is a short lag, which must be decided.
  */
-const quickRejoin = when(isQuick, upTo(200_000, smallRejoin));
-const unlessTooLarge = (policy: Policy): Policy => ({ ...policy, givesUpAtSize: "atLast" });
-const onceTooLarge = (policy: Policy): Policy => ({ ...policy, ifTooLarge: true });
-const whileSmall: Policy = { ...main, givesUpAtSize: "atOnce" };
+const smallRejoinAttempt = upTo(200_000, smallRejoin);
 const smallShortRejoin = unless(hasLargeCluster, shortRejoin);
 const largeShortRejoin = when(hasLargeCluster, shortRejoin);
 
@@ -221,7 +218,7 @@ const shortProof: SearchLister = (question) => {
 // prettier-ignore
 const scenarioSuite: readonly Line[] = [
   [when(hasUnaskedWrite, shortWriteSearch),    [commits],                 extra],
-  [when(hasUnaskedWrite, instantWriteSearch),  [commits],                 { ...extra, onlyRefutes: true }],
+  [when(hasUnaskedWrite, instantWriteSearch),  [commits],                 refuter],
   [shortSimulation,                            [time],                    extra],
 ];
 
@@ -269,13 +266,9 @@ const quickSuite: readonly Line[] = [
   [shortSample,                                      [safety, reads, own],      attempt],
   // For a module in a large cluster, rejoin can take minutes, and must not hold back what this finds at once.
   [when(hasLargeCluster, shortRecovery),             [recovers, stable, own],   attempt],
-  [unless(isQuick, smallRejoin),                     [safety, stable, rounds],  unlessTooLarge(main)],
-  [quickRejoin,                                      [safety, stable, rounds],  whileSmall],
-  [smallShortRejoin,                                 [safety, stable, rounds],  onceTooLarge(main)],
-  [largeRejoin,                                      [stable, rounds],          unlessTooLarge(required)],
-  [largeShortRejoin,                                 [stable, rounds],          onceTooLarge(required)],
-  [largeRejoin,                                      [safety],                  unlessTooLarge(required)],
-  [largeShortRejoin,                                 [safety],                  onceTooLarge(required)],
+  [smallRejoinAttempt,                               [safety, stable, rounds],  extra],
+  [largeRejoin,                                      [stable, rounds],          attempt],
+  [largeRejoin,                                      [safety],                  attempt],
   [smallShortRejoin,                                 [commits],                 main],
   [shortSimulation,                                  [time],                    extra],
   [ofBase(smallRejoin),                              [safety],                  baseline],
@@ -299,6 +292,7 @@ const quickSuite: readonly Line[] = [
   [anyCrashes,                                       [own],                     attempt],
   [largeShortRejoin,                                 [commits],                 required],
   [shortSearch,                                      [own],                     extra],
+  [shortRejoinFallback,                              [stable, rounds, safety],  required],
 ];
 
 // prettier-ignore
@@ -349,7 +343,7 @@ const anyWrite = upTo(1_500_000, writeInAnyMixture);
  */
 // prettier-ignore
 const quickRolloutSuite: readonly Line[] = [
-  [rejoinAfterRollout,             [safety, stable, commits],     required],
+  [rejoinAfterRollout,             [safety, stable, commits],     prerequisite],
   [shortSample,                    [safety, reads, own],          attempt],
   [shortRecovery,                  [recovers, stable, own],       attempt],
   [shortTimedSample,               [reads, own],                  attempt],
@@ -379,8 +373,8 @@ const rolloutSuite: readonly Line[] = [
 /** The proofs that subsume fallbacks. A check that `--property` has narrowed runs them for that alone. */
 // prettier-ignore
 export const subsumingProofs: Readonly<Record<string, Line>> = {
-  [proofIds.anyNetwork]: [shortProof, [safety], { ...attempt, onlySubsumes: true }],
-  [proofIds.anyState]:   [anyState,   [stable], { ...attempt, onlySubsumes: true }],
+  [proofIds.anyNetwork]: [shortProof, [safety], shortcut],
+  [proofIds.anyState]:   [anyState,   [stable], shortcut],
 };
 
 // What the user asks for
@@ -420,8 +414,8 @@ const deciders: readonly Decider[] = [
   [when(isAboutOneScenario, scenarioForSafety),    ["safety"]],
   [unless(isAboutOneScenario, anyNetwork()),       ["safety"]],
   [unless(mayShortenLag, scenarioForProgress),     ofProgress],
-  [when(mayShortenLag, scenarioForProgress),       ofProgress,  unlessTooLarge(main)],
-  [when(mayShortenLag, shortRejoin),               ofProgress,  onceTooLarge(main)],
+  [when(mayShortenLag, scenarioForProgress),       ofProgress,  extra],
+  [when(mayShortenLag, shortRejoinFallback),       ofProgress,  required],
   [scenarioWithinTiming("reads"),                  ["reads"]],
   [scenarioWithinTiming("rejoin"),                 ["user"]],
   [simulation(1),                                  ["recoveryTime"]],

@@ -4,10 +4,11 @@
  *     check etcd-3.4+prevote --scenario scenario.json --property EventuallyStableLeader,ElectionRounds,…
  */
 
+import { isAboutSafety } from "#checker/answer/result.ts";
 import { planCheck } from "#checker/check/plan.ts";
 import { runCheck } from "#checker/check/run-plan.ts";
 import { createQuestion, type Question } from "#checker/check/question.ts";
-import { hasUnrecoveredRuns, isAboutSafety } from "#checker/check/result.ts";
+import { hasUnrecoveredRuns } from "#checker/check/result.ts";
 import type { Executor } from "#checker/check/task.ts";
 import type { CheckedRemedy, Remedy } from "#checker/incident/types.ts";
 import { toScenarioFile } from "#traces/format/scenario-file.ts";

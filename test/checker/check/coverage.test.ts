@@ -2,8 +2,8 @@
 
 import { expect, test, vi } from "vitest";
 
+import { rejectPartialProof } from "#checker/answer/coverage.ts";
 import { CoverageMeter } from "#checker/check/coverage.ts";
-import { rejectPartialProof } from "#checker/check/decide-verdict.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import type { Finding } from "#checker/core/findings/finding.ts";
 import type { MethodKind, SearchStatistics } from "#checker/core/findings/search-statistics.ts";

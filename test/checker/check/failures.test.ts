@@ -3,7 +3,7 @@
 import { attempt } from "es-toolkit";
 import { expect, test } from "vitest";
 
-import { afterCrash, afterError, afterLimit } from "#checker/check/decide-verdict.ts";
+import { afterCrash, afterError, afterLimit } from "#checker/answer/decide-verdict.ts";
 import { afterThrow, rethrowCrash } from "#checker/check/failures.ts";
 import { leaveOpen } from "#checker/check/task.ts";
 import { LimitReachedError } from "#checker/core/explore/limits.ts";

@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 
 import type { CheckOptions } from "#checker/check/check-options.ts";
 import { resolveVariant } from "#checker/options/setup.ts";
-import { toleratePanics } from "#checker/check/decide-verdict.ts";
+import { toleratePanics } from "#checker/answer/decide-verdict.ts";
 import { planCheck, type Plan } from "#checker/check/plan.ts";
 import { listQuestions } from "#checker/check/question.ts";
 import type { Task } from "#checker/check/task.ts";
@@ -25,6 +25,7 @@ const claim = { name: "Claim", description: "", checkState: () => null };
 const listIds = (tasks: readonly Task[]): string[] => uniq(tasks.map(({ search }) => search.id));
 const listNames = (tasks: readonly Task[]): string[] =>
   uniq(tasks.flatMap(({ properties }) => properties));
+const isFallback = ({ unlessProved }: Task): boolean => unlessProved === "rejoin";
 const listAsked = ({ tasks }: Plan): Task[] => tasks.filter(isAsked);
 
 test.for([
@@ -33,7 +34,7 @@ test.for([
 ] as const)("the fallbacks for %s alone wait for the proof %s too", ([property, id]) => {
   const { tasks } = planFor("etcd-3.6", { properties: [property] });
   const firstFallback = tasks.findIndex(({ unlessProved }) => unlessProved === id);
-  expect(tasks.filter(({ onlySubsumes }) => onlySubsumes)).toEqual([tasks[firstFallback - 1]]);
+  expect(tasks.filter(({ role }) => role === "shortcut")).toEqual([tasks[firstFallback - 1]]);
   expect(tasks[firstFallback - 1]!.search.id).toBe(id);
 });
 
@@ -61,17 +62,16 @@ test("with a delay, a write gets a search of a fixed size, unless the user names
     );
   expect(listNames(listAsked(planFor(change, { delay: 1 })))).toEqual([...safety, stable, rounds]);
   expect(planWrite({})).toMatchObject([
-    { mustDecide: false, maxStates: 40_000, setup: { searchConfig: { network: { delay: 1 } } } },
+    { role: "attempt", maxStates: 40_000, setup: { searchConfig: { network: { delay: 1 } } } },
     {
-      mustDecide: false,
-      onlyRefutes: true,
+      role: "refuter",
       setup: { searchConfig: { network: { delay: "sync" } } },
     },
   ]);
   expect(planWrite({ effort: 2 })).toMatchObject([{ maxStates: 80_000 }, { maxStates: 400_000 }]);
 
   const named = planWrite({ properties: [write] });
-  expect(named).toMatchObject([{ mustDecide: true }]);
+  expect(named).toMatchObject([{ role: "required" }]);
   expect(named[0]).not.toHaveProperty("maxStates");
 });
 
@@ -119,13 +119,13 @@ test.for<[CheckOptions, object]>([
   ],
   [{ scenario: "replace-member", changes: ["add"] }, { scenario: { steps: ["add"] } }],
 ])("%j reaches every task", ([options, expected]) => {
-  const tasks = planFor(change, options).tasks.filter(({ onlyRefutes }) => !onlyRefutes);
+  const tasks = planFor(change, options).tasks.filter(({ role }) => role !== "refuter");
   for (const { setup } of tasks) expect(setup).toMatchObject(expected);
 });
 
 test("the added search with instant messages keeps the other faults", () => {
   const { tasks } = planFor(change, { delay: 2, loss: 1, dup: 3, fairTimeouts: false });
-  expect(tasks.filter(({ onlyRefutes }) => onlyRefutes)).toMatchObject([
+  expect(tasks.filter(({ role }) => role === "refuter")).toMatchObject([
     { setup: { searchConfig: { network: { delay: "sync", loss: 1, dup: 3 } } } },
   ]);
 });
@@ -271,9 +271,9 @@ test.for([
 ] as const)("if %s is named, it keeps its searches, and must be decided in %s", ([name, id]) => {
   const plan = planFor(change, { properties: [name] });
   const usual = planFor(change).tasks.filter(
-    ({ properties, ifTooLarge }) => properties.includes(name) && !ifTooLarge,
+    (task) => task.properties.includes(name) && !isFallback(task),
   );
-  const reported = plan.tasks.filter((task) => !task.onlySubsumes && !task.ifTooLarge);
+  const reported = plan.tasks.filter((task) => task.role !== "shortcut" && !isFallback(task));
   expect(listNames(reported)).toEqual([name]);
   expect(listIds(listAsked({ ...plan, tasks: reported }))).toEqual([id]);
   expect(reported.map(({ search }) => search.id)).toEqual(uniq([id, ...listIds(usual)]));

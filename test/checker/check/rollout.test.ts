@@ -9,7 +9,7 @@ import { expect, test } from "vitest";
 import { stepDown } from "#checker/api.ts";
 import { listBounds } from "#checker/check/bounds.ts";
 import type { CheckOptions } from "#checker/check/check-options.ts";
-import { afterSkippedLivelock } from "#checker/check/decide-verdict.ts";
+import { afterSkippedLivelock } from "#checker/answer/decide-verdict.ts";
 import { builtInQueue, nameQueue } from "#checker/check/executors/queue-connection.ts";
 import { readAllResults } from "#checker/check/executors/queue-results.ts";
 import { stateAnswer } from "#checker/check/report/answer.ts";

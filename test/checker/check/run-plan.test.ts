@@ -10,8 +10,8 @@ import { runCheck, runChecks } from "#checker/check/run-plan.ts";
 import type { Plan } from "#checker/check/plan.ts";
 import type { Result } from "#checker/check/result.ts";
 import { leaveOpen, type Executor, type Task } from "#checker/check/task.ts";
-import { afterError } from "#checker/check/decide-verdict.ts";
-import { decideAnswer } from "#checker/check/decide-answer.ts";
+import { afterError } from "#checker/answer/decide-verdict.ts";
+import { decideAnswer } from "#checker/check/culprits.ts";
 import { buildRow } from "./support.ts";
 import { nameSearch, buildTask, buildResult } from "#test/support/results.ts";
 import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
@@ -97,6 +97,12 @@ specify(
   },
 );
 
+test("a panic counts even in a task that only gives advice", async () => {
+  const tasks = [define("unknown", "advice"), define("violated", "advice", "NoPanic")];
+  const row = await runCheck(toPlan(tasks), answer);
+  expect([row.results, row.besideBase].map(format)).toEqual(["violated", "unknown"]);
+});
+
 test("a row keeps what was omitted, and the results of the base apart", async () => {
   const omitted = [buildResult("Mine", "not checked")];
   const row = await runCheck(
@@ -169,12 +175,20 @@ specify("a fallback runs", runsFallback, {
   yes: {
     "its proof has failed": [[define("not checked", "attempt", stable, "anyState")]],
     "a part of it has": [[{ ...proof, properties: [stable, "NoPanic"] }]],
+    "a second task of it has": [[proof, define("none found", "attempt", "NoPanic", "anyState")]],
     "only another proof has run": [[define("holds", "attempt", stable, "anyNetwork")]],
     "its proof was skipped": [[], skipped],
     "the base has a violation": [[define("violated", "baseline")]],
   },
   no: {
     "its proof has succeeded": [[proof]],
+    "its own property holds there": [
+      [
+        define("none found", "attempt", stable, "anyState"),
+        define("holds", "attempt", "Mine", "anyState"),
+      ],
+    ],
+    "a part of it is vacuous": [[proof, define("vacuous", "attempt", "NoPanic", "anyState")]],
     "the rest of that was skipped": [[proof], skipped],
     "a violation is known": [[define("violated")]],
     "a module has thrown": [[define("error")]],
@@ -187,7 +201,7 @@ test.for([
 ] as const)(
   "a proof that only subsumes its fallback is not reported: %s",
   async ([outcome, left]) => {
-    const unasked: Task = { ...define(outcome, "attempt", stable, "anyState"), onlySubsumes: true };
+    const unasked = define(outcome, "shortcut", stable, "anyState");
     const fallback = { ...define("none found"), unlessProved: "anyState" };
     const { results, besideBase } = await runCheck(toPlan([unasked, fallback]), answer);
     expect([results, besideBase].map(format)).toEqual([left, ""]);
@@ -258,7 +272,7 @@ test("tasks begin in the order of the plan, even if fallbacks wait for their pro
 
 test("a task that only refutes is reported only for a violation or a doubt", async () => {
   const outcomes = ["holds", "vacuous", "none found", "unknown", "violated"] as const;
-  const tasks = outcomes.map((each): Task => ({ ...define(each), onlyRefutes: true }));
+  const tasks = outcomes.map((each) => define(each, "refuter"));
   const { results, besideBase } = await runCheck(toPlan(tasks), answer);
   expect(format(results)).toBe("unknown, violated");
   // The screen still counts their states.

@@ -58,7 +58,7 @@ test.for<[string, ...Case]>([
   ["randomFaults: under random faults within its timing", searches.timedFaults(sample), {}, lease],
   ["randomFaults: after random faults", searches.faultsThenRecovery(sample)],
   ["randomStarts: from generated initial states", searches.generatedStarts("first")],
-  ["stories: against its base", searches.baseComparison],
+  ["baseComparison: against its base", searches.baseComparison],
   ["everydayFault: if mn-0 stays down", faults.memberDown],
   ["everydayFault: if mn-0 and sn-4 stay down", faults.memberDown, { members: 5 }],
   ["everydayFault: if sn-2 stays down and messages are late", faults.splitVotes],

@@ -3,10 +3,11 @@
 import { compact, findKey, isEqual, memoize, omit, uniq } from "es-toolkit";
 import { expect, test } from "vitest";
 
+import { isAboutSafety } from "#checker/answer/result.ts";
 import { policies } from "#checker/check/policy.ts";
 import { formatBounds, listBounds } from "#checker/check/bounds.ts";
 import type { CheckOptions } from "#checker/check/check-options.ts";
-import { isAboutSafety, type Result } from "#checker/check/result.ts";
+import type { Result } from "#checker/check/result.ts";
 import type { Task } from "#checker/check/task.ts";
 import { selectMethods } from "#checker/check/methods.ts";
 import type { Method } from "#checker/core/findings/method.ts";
@@ -33,12 +34,11 @@ function describeTask(task: Task): string {
   );
   const size = JSON.stringify({ ...scope, maxStates }).replaceAll('"', "");
   const condition = task.unlessProved ? `[unless ${task.unlessProved}] ` : "";
-  const fallback = task.ifTooLarge ? "[if too large] " : "";
   const methods =
     scope.kind === "againstBase"
       ? "none"
       : selectMethods(toProblem(task)).map(nameMethod).join(" → ");
-  return `${condition}${fallback}${search.id} of ${setup.variant.name}, ${namePolicy(task)}: ${names.join(", ")}\n  ${bounds}\n  ${size}\n  methods: ${methods}\n`;
+  return `${condition}${search.id} of ${setup.variant.name}, ${namePolicy(task)}: ${names.join(", ")}\n  ${bounds}\n  ${size}\n  methods: ${methods}\n`;
 }
 
 const claim = { name: "Claim", description: "", checkState: () => null };
@@ -48,26 +48,19 @@ const design = defineModule({
   invariants: [claim],
 });
 
-/** Undoes the one way in which a quick check is not the beginning of the full one. */
-const withWholeRejoin = (tasks: readonly Task[]): Task[] =>
-  tasks.map((task) => (task.givesUpAtSize ? { ...task, maxStates: 1_000_000 } : task));
-
-test.for([
-  [{ quick: true }, "atOnce"],
-  [{}, "atLast"],
-  [{ members: 5 }, "atLast"],
-] as const)(
-  "with %j, rejoin gives up %s, and a short lag gets the same properties",
-  ([options, when]) => {
+test.for([{ quick: true }, {}, { members: 5 }])(
+  "with %j, rejoin may give up, and a short lag must then decide the same properties",
+  (options) => {
     const { tasks } = planFor(design, options);
-    const long = tasks.filter(({ givesUpAtSize }) => givesUpAtSize === when);
-    const short = tasks.filter(({ ifTooLarge }) => ifTooLarge);
-    expect(long.map(({ search }) => search.id)).toEqual(["rejoin", "rejoin"]);
-    expect(short.map(({ properties }) => properties)).toEqual(
-      long.map(({ properties }) => properties),
+    const long = tasks.filter(
+      ({ search, properties }) => search.id === "rejoin" && !properties.includes("Claim"),
     );
+    const short = tasks.filter(({ unlessProved }) => unlessProved === "rejoin");
+    const listProperties = (some: Task[]) => some.flatMap(({ properties }) => properties).sort();
+    expect(long).toMatchObject([{ role: "attempt" }, { role: "attempt" }]);
+    expect(listProperties(short)).toEqual(listProperties(long));
     for (const task of short)
-      expect(task).toMatchObject({ mustDecide: true, maxStates: 1_000_000 });
+      expect(task).toMatchObject({ role: "required", maxStates: 1_000_000 });
   },
 );
 
@@ -77,7 +70,7 @@ test.for([
   ["module", design],
 ] as const)("the suite of a %s is as reviewed", async ([name, variant]) => {
   const { tasks } = planFor(variant);
-  const quick = name === "module" ? withWholeRejoin(planFor(variant, { quick: true }).tasks) : [];
+  const quick = name === "module" ? planFor(variant, { quick: true }).tasks : [];
   expect(tasks.slice(0, quick.length).map(describeTask)).toEqual(quick.map(describeTask));
 
   const lines = tasks.map((task, i) => (i < quick.length ? "[quick] " : "") + describeTask(task));
@@ -98,7 +91,9 @@ test.for(["etcd-3.1.4", "etcd-3.3.14+prevote", "etcd-3.5.20"])(
   (release) => {
     const listIds = (variant: AnyVariant) =>
       planFor(variant, { properties: ["EventuallyStableLeader", "StepDowns:0"] })
-        .tasks.filter(({ search, ifTooLarge }) => search.aside !== "base" && !ifTooLarge)
+        .tasks.filter(
+          ({ search, unlessProved }) => search.aside !== "base" && unlessProved !== "rejoin",
+        )
         .map(({ search }) => search.id)
         .sort();
     expect(listIds(release)).toEqual(listIds(defineChange(release)));
@@ -214,13 +209,13 @@ test("without a timing, every sample tests a module's invariants, and those of s
 });
 
 test.for([
-  ["release", "etcd-3.6", "main"],
-  ["change", change, "required"],
+  ["release", "etcd-3.6", ["main", "required"]],
+  ["change", change, ["attempt", "attempt"]],
 ] as const)(
   "in a large cluster, a %s is searched for a livelock before its safety",
-  ([, variant, ofLiveness]) => {
+  ([, variant, ofRejoin]) => {
     const plan = planFor(variant, { members: 4 });
-    expect(selectTasks(plan, "rejoin").tasks.map(namePolicy)).toEqual([ofLiveness, "required"]);
+    expect(selectTasks(plan, "rejoin").tasks.map(namePolicy)).toEqual(ofRejoin);
     expect(plan.tasks.filter(({ search }) => search.id.startsWith("member-down"))).toMatchObject(
       Array(3).fill({
         ...policies.required,

@@ -2,26 +2,26 @@
 
 import { expect, test } from "vitest";
 
+import { type Coverage } from "#checker/answer/coverage.ts";
 import {
-  isLivelock,
-  type Coverage,
+  decideOmission,
+  decideVerdict,
   type Decision,
-  type Result,
-  type ScopeKind,
-} from "#checker/check/result.ts";
+  type SkipReason,
+} from "#checker/answer/decide-verdict.ts";
+import { isLivelock, type Result, type ScopeKind } from "#checker/check/result.ts";
 import type { Task } from "#checker/check/task.ts";
 import {
-  assessCoverage,
   decideAnswer,
   findCulprit,
   findFatalError,
   listCulprits,
   selectForEachProperty,
-} from "#checker/check/decide-answer.ts";
+} from "#checker/check/culprits.ts";
 import { exitCodes } from "#checker/cli/exit-codes.ts";
-import { decideOmission, decideVerdict, type SkipReason } from "#checker/check/decide-verdict.ts";
 import { isEndedBy, isEndedByFinding, policies, type Policy } from "#checker/check/policy.ts";
 import { toResults } from "#checker/check/to-results.ts";
+import { assessWholeCheck } from "#checker/check/whole-check.ts";
 import { drawConclusions } from "#checker/core/findings/conclusion.ts";
 import type { Finding } from "#checker/core/findings/finding.ts";
 import type { MethodRun } from "#checker/core/findings/method.ts";
@@ -145,7 +145,7 @@ test("of two results about a property, the more telling verdict or else the earl
     "anyNetwork",
     "anyState",
     "wholeCheck",
-    "stories",
+    "baseComparison",
   ] as const;
   const weaker = ["estimated", "vacuous", "none found", "not checked"] as const;
   const ordered = [
@@ -213,7 +213,7 @@ function measured(
 }
 
 function describeCoverage(results: Result[]): string {
-  const [result] = assessCoverage(buildRow(results));
+  const [result] = assessWholeCheck(buildRow(results), []);
   return result === undefined ? "no objection" : `${result.verdict}, as ${result.reason}`;
 }
 
@@ -274,7 +274,7 @@ test("two statements of one line may be run by different searches", () => {
 });
 
 test("a gap in the coverage is a property of the whole check", () => {
-  expect(assessCoverage(buildRow([measured("scenario", [1])]))).toMatchObject([
+  expect(assessWholeCheck(buildRow([measured("scenario", [1])]), [])).toMatchObject([
     { property: "CodeCoverage", search: { kind: "wholeCheck" } },
   ]);
 });
@@ -297,19 +297,15 @@ const format = ({ verdict, cause }: Decision): string =>
   cause ? `${verdict} (${cause})` : verdict;
 const conclude = (given: Case): string => format(decide(given));
 
-test("only a search that a shorter lag can replace gives up on one that is too long", () => {
-  const gap: Reason = { kind: "largeGap", hits: 1 };
-  const replaceable = { ...policies.main, givesUpAtSize: "atLast" } as const;
-  expect(conclude([replaceable, unknown("NoPanic", gap)])).toBe("none found");
-  expect(conclude([replaceable, unknown("NoPanic", gap, suspicion)])).toBe("unknown (suspicion)");
-  expect(conclude([replaceable, unknown("NoPanic", gap, omission)])).toBe("unknown");
-  expect(conclude([policies.main, unknown("NoPanic", gap)])).toBe("unknown");
-});
-
 test("a rollout is not advised to raise the capacity, which --from refuses", () => {
-  const full = unknown("NoPanic", { kind: "capacity", hits: 1 });
+  const runs = [buildRun([unknown("NoPanic", { kind: "capacity", hits: 1 })])];
+  const conclusions = drawConclusions([findProperty("NoPanic")!], runs, false);
   const advise = (variant: RaftVariant) =>
-    decide([{ ...policies.main, setup: { ...buildFixtureSetup(), variant } }, full]).reason;
+    toResults(
+      buildTask({ setup: { ...buildFixtureSetup(), variant } }),
+      { conclusions, runs },
+      undefined,
+    )[0]!.reason;
   expect(advise(resolveVariant("etcd-3.6"))).toContain("--set capacity");
   expect(
     advise(buildRollout(resolveVariant("etcd-3.5"), resolveVariant("etcd-3.6"))),
@@ -359,8 +355,8 @@ specify("an attempt", conclude, {
   "not checked": {
     "a proof fails": [attempt, proved()],
     "a simulation has no estimate": [
-      { ...attempt, scope: { kind: "latency", latencyMs: 1, seed: 1, effort: 1 } },
-      sampled(unknown()),
+      { ...attempt, properties: ["RecoveryTime"] },
+      sampled(unknown("RecoveryTime")),
     ],
   },
   violated: { "it finds a counterexample": [attempt, sampled(violated())] },
@@ -566,7 +562,9 @@ specify(
 specify(
   "a task that cannot run",
   ([kind, fields]: [SkipReason["kind"], Partial<Task>]) =>
-    format(decideOmission(buildTask({ ...policies.required, ...fields }), { kind, reason: "" })),
+    format(
+      decideOmission(buildTask({ ...policies.required, ...fields }).role, { kind, reason: "" }),
+    ),
   {
     "not checked (skipped)": { "the user has skipped it": ["skipped", {}] },
     "not checked": {
@@ -596,6 +594,6 @@ specify(
 test.for(["skipped", "notPromised", "evaded", "undecidable"] as const)(
   "a task that is %s keeps its reason",
   (kind) => {
-    expect(decideOmission(attempt, { kind, reason: "why" }).reason).toBe("why");
+    expect(decideOmission("attempt", { kind, reason: "why" }).reason).toBe("why");
   },
 );

@@ -2,7 +2,7 @@
 
 import { vi } from "vitest";
 
-import { afterError } from "#checker/check/decide-verdict.ts";
+import { afterError } from "#checker/answer/decide-verdict.ts";
 import type { Result } from "#checker/check/result.ts";
 import * as runPlan from "#checker/check/run-plan.ts";
 import { notRun } from "#test/checker/check/report/rows.ts";

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { memoize } from "es-toolkit";
 import { expect, test, vi } from "vitest";
 
-import { afterLimit } from "#checker/check/decide-verdict.ts";
+import { afterLimit } from "#checker/answer/decide-verdict.ts";
 import type { Result } from "#checker/check/result.ts";
 import * as traceInput from "#checker/cli/commands/trace-input.ts";
 import {

@@ -16,7 +16,7 @@ import { runCheck } from "#checker/check/run-plan.ts";
 import { connectToRedis, nameJob } from "#checker/check/executors/queue-connection.ts";
 import { TaskQueue } from "#checker/check/executors/queue.ts";
 import type { Task } from "#checker/check/task.ts";
-import { decideAnswer } from "#checker/check/decide-answer.ts";
+import { decideAnswer } from "#checker/check/culprits.ts";
 import { writeModule } from "#test/checker/variants/modules.support.ts";
 import { planFor, scaleSamples, selectTasks } from "#test/support/plan.ts";
 import {

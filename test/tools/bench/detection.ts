@@ -12,12 +12,13 @@ import { join } from "node:path";
 
 import { groupBy, isEqual, Mutex, sortBy, sumBy } from "es-toolkit";
 
-import { decideAnswer, findCulprit } from "#checker/check/decide-answer.ts";
-import { afterEnd } from "#checker/check/decide-verdict.ts";
+import { isViolation } from "#checker/answer/result.ts";
+import { decideAnswer, findCulprit } from "#checker/check/culprits.ts";
+import { afterEnd } from "#checker/answer/decide-verdict.ts";
 import { ThreadPool } from "#checker/check/executors/threads.ts";
 import { planCheck } from "#checker/check/plan.ts";
 import { createQuestion } from "#checker/check/question.ts";
-import { isViolation, sortResults, type Result } from "#checker/check/result.ts";
+import { sortResults, type Result } from "#checker/check/result.ts";
 import { runCheck } from "#checker/check/run-plan.ts";
 import { leaveOpen, type Executor, type Task } from "#checker/check/task.ts";
 import { resolveVariant } from "#checker/options/setup.ts";
@@ -144,7 +145,7 @@ async function detect(
       const violation = sortResults(results).find(isViolation);
       attempts.push({
         search: task.search.id,
-        isQuick: quickTasks.some((each) => searchesAsFar(each, task, violation?.states ?? 0)),
+        isQuick: quickTasks.some((each) => isEqual(each, task)),
         cpuSeconds: (user + system) / 1e6,
         violation,
       });
@@ -161,19 +162,9 @@ async function detect(
   return { answer, detail: detail ?? "", attempts };
 }
 
-/**
- * Tests whether a task of `--quick` repeats one of the full check for so many states. It may give up earlier, and
- * what its fallback would then find is not measured.
- */
-function searchesAsFar(quick: Task, full: Task, states: number): boolean {
-  if (!quick.givesUpAtSize) return isEqual(quick, full);
-  const { givesUpAtSize, maxStates } = full;
-  return isEqual({ ...quick, givesUpAtSize, maxStates }, full) && states <= quick.maxStates!;
-}
-
 /** The other tasks only compare a change with its base. */
 const looksForBugs = ({ search, scope }: Task): boolean =>
-  search.aside !== "base" && search.kind !== "stories" && scope.kind !== "latency";
+  search.aside !== "base" && search.kind !== "baseComparison" && scope.kind !== "latency";
 
 const sumSeconds = (attempts: readonly Attempt[]) => sumBy(attempts, (each) => each.cpuSeconds);
 

@@ -6,9 +6,10 @@ import { gunzipSync } from "node:zlib";
 import * as fc from "fast-check";
 import { expect, test, type TestContext } from "vitest";
 
+import { verdicts } from "#checker/answer/result.ts";
 import { replay } from "#checker/api.ts";
-import type { CheckReport } from "#checker/check/report/schema.ts";
-import { verdicts, scopeKinds } from "#checker/check/result.ts";
+import { toReportedKind, type CheckReport } from "#checker/check/report/schema.ts";
+import { scopeKinds } from "#checker/check/result.ts";
 import type { RecoveryTimeEstimate } from "#checker/core/findings/recovery-estimate.ts";
 import { etcdVariants } from "#model/cluster/variants/variants.ts";
 import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
@@ -55,7 +56,7 @@ const scopeFields = {
 const result = fc.record(
   {
     label: name,
-    kind: fc.constantFrom(...scopeKinds),
+    kind: fc.constantFrom(...scopeKinds.map(toReportedKind)),
     search: name,
     property: name,
     notes: fc.array(name, { maxLength: 2 }),
@@ -65,7 +66,10 @@ const result = fc.record(
   { requiredKeys: ["label", "kind", "search", "property", "verdict", "bounds", "text"] },
 );
 
-const scope = fc.record({ kind: fc.constantFrom(...scopeKinds), ...scopeFields });
+const scope = fc.record({
+  kind: fc.constantFrom(...scopeKinds.map(toReportedKind)),
+  ...scopeFields,
+});
 const property = fc.record({ ...outcomeFields, scopes: fc.array(scope, { maxLength: 2 }) });
 
 const answer = fc.constantFrom("pass", "fail", "unknown");

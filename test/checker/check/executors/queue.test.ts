@@ -5,7 +5,7 @@ import { EventEmitter } from "node:events";
 import { noop } from "es-toolkit";
 import { beforeEach, describe, expect, test, vi } from "vitest";
 
-import { afterCrash, afterLimit } from "#checker/check/decide-verdict.ts";
+import { afterCrash, afterLimit } from "#checker/answer/decide-verdict.ts";
 import type { StopConditions } from "#checker/check/executors/default-limits.ts";
 import {
   abandoned,

@@ -10,7 +10,7 @@ import { createLocalExecutor } from "#checker/check/executors/this-thread.ts";
 import { ThreadPool } from "#checker/check/executors/threads.ts";
 import { buildReport } from "#checker/check/report/json.ts";
 import type { Executor } from "#checker/check/task.ts";
-import { decideAnswer } from "#checker/check/decide-answer.ts";
+import { decideAnswer } from "#checker/check/culprits.ts";
 import { planFor, scaleSamples } from "#test/support/plan.ts";
 import { ifExtended, slowTest } from "#test/support/suite.ts";
 

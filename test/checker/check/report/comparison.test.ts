@@ -40,7 +40,7 @@ const [gain, loss, smallLoss] = [
 
 const compared = (differences: Difference[], untriedCases = 0) =>
   moveTo(
-    "stories",
+    "baseComparison",
     searched("BaseComparison", "estimated", {
       bounds: { members: [2, 3], latencyMs: 100 },
       comparison: { cases: 72, untriedCases, undecidedCases: 0, differences, firstStep: 9 },

@@ -1,9 +1,11 @@
 /** Builds staged rows of a check, so that their wording can be tested without a search. */
 
+import type { Decision } from "#checker/answer/decide-verdict.ts";
+import type { Verdict } from "#checker/answer/result.ts";
 import type { Bounds } from "#checker/check/bounds.ts";
 import type { CheckOptions } from "#checker/check/check-options.ts";
 import { createQuestion } from "#checker/check/question.ts";
-import type { Decision, Result, Row, Verdict } from "#checker/check/result.ts";
+import type { Result, Row } from "#checker/check/result.ts";
 import type { RecoveryTimeEstimate } from "#checker/core/findings/recovery-estimate.ts";
 import { resolveVariant } from "#checker/options/setup.ts";
 import type { RaftVariant } from "#model/cluster/variants/variants.ts";

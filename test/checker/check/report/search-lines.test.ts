@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 
 import { listSearchLines } from "#checker/check/report/search-lines.ts";
 import type { Result } from "#checker/check/result.ts";
-import { afterEnd, afterLimit } from "#checker/check/decide-verdict.ts";
+import { afterEnd, afterLimit } from "#checker/answer/decide-verdict.ts";
 import { mapTasks, planFor, runPlan, selectTasks } from "#test/support/plan.ts";
 import { slowTest } from "#test/support/suite.ts";
 import {
@@ -186,7 +186,7 @@ slowTest("a proof that outgrows its share of the suite says so in a few words", 
 
 test("each line has the results of its kind and their weakest verdict, even beside the base", () => {
   const faults = everyday(stable, sampled);
-  const besideBase = [moveTo("stories", undecided("BaseComparison"))];
+  const besideBase = [moveTo("baseComparison", undecided("BaseComparison"))];
   expect(listSearchLines({ ...buildRow(mine, [safe, ...faults]), besideBase })).toMatchObject([
     { verdict: "none found", results: faults },
     { verdict: "unknown", results: besideBase },

@@ -14,7 +14,7 @@ import {
 } from "#checker/check/report/remarks.ts";
 import { describeCell, selectWeakest, tabulate } from "#checker/check/report/table.ts";
 import type { Result } from "#checker/check/result.ts";
-import { afterEnd, afterLimit } from "#checker/check/decide-verdict.ts";
+import { afterEnd, afterLimit } from "#checker/answer/decide-verdict.ts";
 import {
   buildRow,
   compare,
@@ -123,7 +123,7 @@ test("the usual columns come first, in a fixed order", () => {
 
 test("the base shares the column of a named invariant, and the cases have none", () => {
   const row = buildRow(mine, [safe], { properties: ["ElectionSafety"] });
-  const besideBase = [moveTo("base", safe), moveTo("stories", simulated(1))];
+  const besideBase = [moveTo("base", safe), moveTo("baseComparison", simulated(1))];
   expect(tabulate([{ ...row, besideBase }]).titles).toEqual(["ElectionSafety"]);
 });
 
@@ -341,7 +341,7 @@ test("the details have a section for each search and its bounds, unless the chec
   const comparison = { cases: 9, untriedCases: 0, undecidedCases: 0, differences: [] };
   const besideBase = [
     moveTo("base", { ...safe, bounds }),
-    moveTo("stories", { ...safe, bounds, comparison }),
+    moveTo("baseComparison", { ...safe, bounds, comparison }),
   ];
   const common = ["Bounds: 3 members", "ElectionSafety: holds; exhaustive search (1,000 states)"];
 
@@ -359,7 +359,7 @@ test("the details have a section for each search and its bounds, unless the chec
     },
     { title: "etcd-3.4 in base", items: common },
     {
-      title: "mine in stories",
+      title: "mine in baseComparison",
       items: [...common, "9 cases were compared"],
     },
   ]);

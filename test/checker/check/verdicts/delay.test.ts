@@ -46,7 +46,7 @@ slowTest("a lost write that instant messages show is found with a delay too", as
     resolveVariant,
   );
   const plan = planFor(losesWrites, { scenario: "leader-down", delay: 1 });
-  const tasks = plan.tasks.filter(({ onlyRefutes }) => onlyRefutes);
+  const tasks = plan.tasks.filter(({ role }) => role === "refuter");
   const { verdict, culprit } = await runPlan({ ...plan, tasks });
   expect([verdict, culprit!.property]).toEqual(["fail", "EventuallyCommitted"]);
 });

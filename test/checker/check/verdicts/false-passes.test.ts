@@ -210,7 +210,7 @@ test.for<[string, string | VariantFile, string]>([
   const plan = planFor(variant, { scenario, properties: ["ElectionSafety"], maxStates: 1 });
   const { results } = await runPlan({
     ...plan,
-    tasks: plan.tasks.map((task) => ({ ...task, mustDecide: false })),
+    tasks: plan.tasks.map((task) => ({ ...task, role: "attempt" })),
   });
   expect(results.filter(({ cause }) => cause === "idleRule")).toEqual([]);
 });

@@ -8,12 +8,14 @@ import * as fc from "fast-check";
 import { expect, test } from "vitest";
 
 import type { VariantModule } from "#checker/api.ts";
+import { mustDecide } from "#checker/answer/roles.ts";
 import type { CheckOptions } from "#checker/check/check-options.ts";
-import { assessKnownBugs, decideAnswer } from "#checker/check/decide-answer.ts";
+import { decideAnswer } from "#checker/check/culprits.ts";
 import { planCheck, type Plan } from "#checker/check/plan.ts";
 import { createQuestion, listQuestions } from "#checker/check/question.ts";
 import { stateAnswer } from "#checker/check/report/answer.ts";
 import { listDetails } from "#checker/check/report/remarks.ts";
+import { assessWholeCheck } from "#checker/check/whole-check.ts";
 import { toVariant } from "#checker/library/arguments.ts";
 import { isStartAllowed } from "#checker/variants/declarations/design.ts";
 import { buildRow, passing, searched, skipped } from "#test/checker/check/report/rows.ts";
@@ -53,7 +55,7 @@ const listAccountedFor = ({ tasks, omitted }: Plan): string[] => [
 
 const listSearched = ({ tasks }: Pick<Plan, "tasks">): string[] =>
   tasks
-    .filter(({ affectsAnswer }) => affectsAnswer)
+    .filter(({ role }) => role !== "baseline" && role !== "advice")
     .flatMap(({ search, properties }) => properties.map((name) => nameCase(search.id, name)));
 
 const nameCase = (id: string, property: string) => `${id.replace("-rearranged", "")} ${property}`;
@@ -85,7 +87,7 @@ extendedTest("each row gets the tasks that it would get alone", async (context) 
 
 test("another size or timer keeps every search, and every search that must decide", async (context) => {
   const listRequired = ({ tasks }: Plan) =>
-    listSearched({ tasks: tasks.filter(({ mustDecide }) => mustDecide) });
+    listSearched({ tasks: tasks.filter(({ role }) => mustDecide(role)) });
 
   await fc.assert(
     fc.property(fc.constantFrom(...variants), anyShared, anyValue, (variant, shared, value) => {
@@ -98,11 +100,8 @@ test("another size or timer keeps every search, and every search that must decid
 });
 
 test("a quick check keeps every search in a larger cluster too", () => {
-  // A search that only takes the place of rejoin asks nothing more than that.
-  const listQuick = (members: number) => {
-    const { tasks } = planFor(defineModule(), { quick: true, members });
-    return listSearched({ tasks: tasks.filter(({ ifTooLarge }) => !ifTooLarge) });
-  };
+  const listQuick = (members: number) =>
+    listSearched(planFor(defineModule(), { quick: true, members }));
   expect(difference(listQuick(3), listQuick(5))).toEqual([]);
 });
 
@@ -231,7 +230,7 @@ test.for([
 ] as const)("%s does not pass a suite that misses its bug (%s)", ([name, bug]) => {
   const results = [...passing, reads, searched("LeaderCompleteness", "holds")];
   const row = buildRow(name, results, { members: 5 });
-  const assessed = { ...row, results: [...results, ...assessKnownBugs(row)] };
+  const assessed = { ...row, results: [...results, ...assessWholeCheck(row, [])] };
   expect(decideAnswer(assessed)).toBe("unknown");
   expect(stateAnswer(assessed)).toContain(bug);
 });
@@ -242,14 +241,16 @@ test.for([
   ["only others are asked for", buildRow("etcd-3.5.21", passing)],
   ["only one scenario is", buildRow("etcd-3.5.21", [reads], { scenario: "reads" })],
 ] as const)("a known bug does not prevent a PASS if %s", ([, row]) => {
-  expect(assessKnownBugs(row)).toEqual([]);
+  expect(assessWholeCheck(row, [])).toEqual([]);
 });
 
 slowTest(
   "a required search that reaches its size is unknown, and the others still run",
   async () => {
     const plan = selectTasks(planFor("etcd-3.5.21", { members: 5 }), "reads", "any-state");
-    const tasks = plan.tasks.map((task) => (task.mustDecide ? { ...task, maxStates: 100 } : task));
+    const tasks = plan.tasks.map((task) =>
+      mustDecide(task.role) ? { ...task, maxStates: 100 } : task,
+    );
     const { verdict, culprit, results } = await runPlan({ ...plan, tasks });
     expect([verdict, culprit!.reason]).toEqual(["unknown", expect.stringContaining("etcd#20418")]);
     expect(results.map((each) => each.cause ?? each.verdict)).toEqual([

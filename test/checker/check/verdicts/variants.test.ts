@@ -2,8 +2,9 @@
 
 import { expect } from "vitest";
 
+import { isAboutSafety } from "#checker/answer/result.ts";
 import { formatEstimate } from "#checker/check/report/estimate.ts";
-import { isAboutSafety, sortResults } from "#checker/check/result.ts";
+import { sortResults } from "#checker/check/result.ts";
 import { buildModel } from "#checker/options/setup.ts";
 import { etcdVariants } from "#model/cluster/variants/variants.ts";
 import { worstOf } from "#test/checker/check/support.ts";

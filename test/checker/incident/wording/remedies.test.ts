@@ -2,7 +2,8 @@
 
 import { expect, test } from "vitest";
 
-import type { Result, Verdict } from "#checker/check/result.ts";
+import type { Verdict } from "#checker/answer/result.ts";
+import type { Result } from "#checker/check/result.ts";
 import { judgeIncident } from "#checker/incident/incident.ts";
 import { describeRemedies } from "#checker/incident/wording/remedies.ts";
 import { builtInScenarios } from "#model/cluster/scenarios/catalog.ts";

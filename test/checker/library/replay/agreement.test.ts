@@ -9,7 +9,7 @@ import { expect } from "vitest";
 import { Limits } from "#checker/core/explore/limits.ts";
 import { runTask } from "#checker/check/run-task.ts";
 import { createQuestion } from "#checker/check/question.ts";
-import { decideAnswer } from "#checker/check/decide-answer.ts";
+import { decideAnswer } from "#checker/check/culprits.ts";
 import type { ModelOptions } from "#checker/options/schema.ts";
 import { resolveVariant } from "#checker/options/setup.ts";
 import { verifyAndExportTrace } from "#checker/library/export-trace.ts";

@@ -38,7 +38,7 @@ const define = (fields: Partial<VariantModule> = {}) =>
   loadVariantModuleObject({ extends: "etcd-3.6", step, ...fields }, resolveVariant);
 
 const planComparison = (variant: string | RaftVariant, options: CheckOptions = {}) =>
-  selectTasks(planFor(variant, options), "stories");
+  selectTasks(planFor(variant, options), "baseComparison");
 
 /** Also returns a line for each difference, such as "worse write: the leader crashes (3)". */
 async function compare(variant: string | RaftVariant, options: CheckOptions, effort: number) {
@@ -415,9 +415,9 @@ test("--property runs it alone, and --quick and --skip leave it out", () => {
     planFor(define(), options).tasks.map(({ search }) => search.kind);
   const properties = ["BaseComparison"];
 
-  expect(listKinds({ properties })).toEqual(["stories"]);
-  expect(listKinds({ quick: true })).not.toContain("stories");
-  expect(listKinds({ skip: properties })).not.toContain("stories");
+  expect(listKinds({ properties })).toEqual(["baseComparison"]);
+  expect(listKinds({ quick: true })).not.toContain("baseComparison");
+  expect(listKinds({ skip: properties })).not.toContain("baseComparison");
   expect(() => planFor("etcd-3.6", { properties })).toThrow("etcd-3.6 is a release");
   expect(() => planFor(define(), { properties, crashes: 1 })).toThrow("chooses its own faults");
 });

@@ -1,14 +1,14 @@
 /**
  * Decides the verdict of one property in one task: from the core's conclusion, or from the reason why the
- * task did not run to its end. This module is pure. decide-answer.ts adds these verdicts up.
+ * task did not run to its end. decide.ts adds these verdicts up.
  */
 
 import { pick } from "es-toolkit";
 
 import { isResourceLimit, type StopReason } from "#checker/core/explore/limits.ts";
 import type { Conclusion } from "#checker/core/findings/conclusion.ts";
-import { coversScope, isViolated, type Undecided } from "#checker/core/findings/finding.ts";
-import type { MethodOutcome, MethodRun } from "#checker/core/findings/method.ts";
+import { isViolated, type Undecided } from "#checker/core/findings/finding.ts";
+import type { MethodRun } from "#checker/core/findings/method.ts";
 import {
   allowsPass,
   describeReason,
@@ -16,12 +16,37 @@ import {
   vacuityDescriptions,
   type Reason,
 } from "#checker/core/findings/reasons.ts";
-import type { MethodKind } from "#checker/core/findings/search-statistics.ts";
 import { findPremise, isRefutedBy } from "#checker/core/properties/implications.ts";
+import type { Property } from "#checker/core/properties/properties.ts";
+import type { Trace } from "#traces/format/documents.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
-import { givesUpAfter, hasSkippedPremise, isTooLarge, type Policy } from "./policy.ts";
-import { formatLocations, type Decision, type Statement } from "./result.ts";
-import type { Task } from "./task.ts";
+import type { Cause } from "./result.ts";
+import { mustDecide, type Role } from "./roles.ts";
+
+/** All that these rules know about a task. */
+export interface Demand {
+  readonly role: Role;
+  readonly properties: readonly string[];
+  /** The properties of `--skip`. The task must not report them, even if it meets a violation. */
+  readonly skipped: readonly string[];
+  /** Doubts that would otherwise prevent a PASS. */
+  readonly tolerates?: readonly Reason["kind"][];
+}
+
+/** A verdict, and what must come with it. "Holds" cannot have a reason for doubt. */
+export type Decision = Readonly<
+  | { verdict: "holds" | "estimated"; reason?: never; cause?: never }
+  | { verdict: "violated"; reason: string; cause?: never; trace: Trace }
+  | { verdict: "vacuous" | "none found"; reason: string; cause?: never }
+  | { verdict: "unknown" | "not checked"; reason: string; cause?: Cause }
+> & {
+  /** For a violation: too few voters are running or connected, and `reason` has the numbers. */
+  readonly lacksQuorum?: true;
+  /** For "none found": every interleaving was searched, but none puts the property to its real test. */
+  readonly isFullySearched?: true;
+  /** For the cause "crash". */
+  readonly stack?: string;
+};
 
 // What a task reports
 
@@ -29,19 +54,19 @@ import type { Task } from "./task.ts";
  * A panic counts in every task, even in one that searches for something else. But it is the right response to
  * some faults, such as a lost disk. So if the user has named properties without NoPanic, it is only mentioned.
  */
-export function decideAboutPanics(tasks: readonly Task[]): readonly Task[] {
-  const asked = tasks.filter(({ onlySubsumes }) => !onlySubsumes);
+export function decideAboutPanics<Task extends Demand>(tasks: readonly Task[]): readonly Task[] {
+  const asked = tasks.filter(({ role }) => role !== "shortcut");
   if (asked.some(({ properties }) => properties.includes("NoPanic"))) return tasks;
   return tasks.map(toleratePanics);
 }
 
-export const toleratePanics = ({ tolerates = [], ...task }: Task): Task => ({
+export const toleratePanics = <Task extends Demand>(task: Task): Task => ({
   ...task,
-  tolerates: [...tolerates, "unrecordedPanic"],
+  tolerates: [...(task.tolerates ?? []), "unrecordedPanic"],
 });
 
 /** Tests whether a conclusion becomes a result. It does unless it is skipped, or its suspicion is tolerated. */
-export function isReported(task: Task, { finding, suspicion }: Conclusion): boolean {
+export function isReported(task: Demand, { finding, suspicion }: Conclusion): boolean {
   if (task.skipped.includes(finding.property.name)) return false;
   return suspicion === undefined || !task.tolerates?.includes(suspicion.kind);
 }
@@ -50,11 +75,20 @@ export function isReported(task: Task, { finding, suspicion }: Conclusion): bool
  * Tests whether a property fails, or seems to, by the livelock that the user has left out with `--skip`. That is
  * so if a worst case is unbounded. A write that is lost under a leader that lasts has another cause.
  */
-export function failsBySkippedPremise(task: Task, { finding, suspicion }: Conclusion): boolean {
+export function failsBySkippedPremise(task: Demand, { finding, suspicion }: Conclusion): boolean {
   const { property } = finding;
   if (!hasSkippedPremise(task, property)) return false;
   if (!isViolated(finding)) return suspicion !== undefined;
   return isRefutedBy(property, { property: findPremise(property)!, trace: finding.trace });
+}
+
+/** Tests whether a task has a property although `--skip` names its premise. check/skip-reasons.ts says when it does. */
+export function hasSkippedPremise(
+  { skipped }: Pick<Demand, "skipped">,
+  property: Property,
+): boolean {
+  const premise = findPremise(property);
+  return premise !== undefined && skipped.includes(premise.name);
 }
 
 export const afterSkippedLivelock: Decision = {
@@ -62,39 +96,6 @@ export const afterSkippedLivelock: Decision = {
   reason: "the cluster may livelock, and --skip leaves that out",
   cause: "skipped",
 };
-
-/** One run of a method on a change (see coverage.ts). */
-export interface MeasuredRun {
-  readonly kind: MethodKind;
-  readonly outcome: MethodOutcome;
-  readonly unreached: readonly Statement[];
-  /** Whether the change is a module, and has acted like its base in this run, apart from its log lines. */
-  readonly missesChange: boolean;
-  /** Whether a script has passed the module as an object, so that nothing is known about its statements. */
-  readonly isObject: boolean;
-}
-
-export const unmeasuredObject =
-  "a module that is passed as an object has no source, so its coverage cannot be measured; pass its path";
-
-/**
- * Makes a proof fail if it has not run all of a module's code, or has never seen it make a difference. Its
- * abstraction may lack the very step that the module changes. Any other outcome is returned as it is.
- */
-export function rejectPartialProof(run: MeasuredRun): MethodOutcome {
-  const { kind, outcome } = run;
-  const failure = describeCoverageGap(run);
-  if (kind !== "proof" || failure === null || !outcome.findings.some(coversScope)) return outcome;
-
-  const findings = outcome.findings.filter((finding) => !coversScope(finding));
-  return { findings, searches: [{ states: 0, stopReason: null, failure, failureKind: "partial" }] };
-}
-
-function describeCoverageGap({ isObject, unreached, missesChange }: MeasuredRun): string | null {
-  if (isObject) return unmeasuredObject;
-  if (unreached.length > 0) return `it never ran the code at ${formatLocations(unreached)}`;
-  return missesChange ? "the module acted like its base in all of its steps" : null;
-}
 
 // A task that has run
 
@@ -107,14 +108,16 @@ function describeCoverageGap({ isObject, unreached, missesChange }: MeasuredRun)
  *     a violation is suspected                    unknown
  *     another violation has ended the task        not checked
  *     time or memory has run out                  unknown
- *     a smaller search takes its place            none found (see `givesUpAfter`)
  *     the search was blind to something           unknown (see `allowsPass`)
  *     the task must decide                        unknown
  *     otherwise                                   none found, or "not checked" after a failed proof
+ *
+ * @param describe - Words the reason why a search was incomplete.
  */
 export function decideVerdict(
-  task: Task,
+  task: Demand,
   { finding, run, suspicion, stopReason }: Conclusion,
+  describe = describeReason,
 ): Decision {
   switch (finding.verdict) {
     case "violated":
@@ -124,12 +127,12 @@ export function decideVerdict(
       return { verdict: finding.verdict };
     case "vacuous": {
       // A design may have no transfers.
-      if (finding.property.kind === "transfer" && !task.mustDecide)
+      if (finding.property.kind === "transfer" && !mustDecide(task.role))
         return { verdict: "not checked", reason: "the leader accepts no transfer" };
       const reason = vacuityDescriptions[finding.vacuity];
       // The suite also reads from a sole voter, whose reads can be stale without any other member's term.
       // Its search says nothing about reads after a change of leader, so it must not outrank one that does.
-      if (finding.vacuity === "noRelevantRead" && !task.mustDecide)
+      if (finding.vacuity === "noRelevantRead" && !mustDecide(task.role))
         return { verdict: "none found", reason, isFullySearched: true };
       // If no execution on any network exercises an invariant, the variant never does what that is about.
       const verdict = finding.vacuity === "onAnyNetwork" ? "unknown" : "vacuous";
@@ -146,41 +149,27 @@ export function decideVerdict(
   // Only a limit on states is the same on every machine. Any other must not turn a FAIL into a PASS.
   if (isResourceLimit(stopReason)) return afterLimit(stopReason);
   if (run === undefined) return { verdict: "unknown", reason: "no method can decide it here" };
-  if (givesUpAfter(task, run)) return afterGivingUp;
-  return decideIncomplete(task, finding, run);
+  return decideIncomplete(task, finding, run, describe);
 }
 
-const afterGivingUp: Decision = {
-  verdict: "none found",
-  reason: "it is too large, so a shorter lag is searched",
-};
-
 /** Decides about a search that has done what it could, without covering its scope. */
-function decideIncomplete(task: Task, { reasons }: Undecided, run: MethodRun): Decision {
+function decideIncomplete(
+  task: Demand,
+  { property, reasons }: Undecided,
+  run: MethodRun,
+  describe: typeof describeReason,
+): Decision {
   const gap = reasons.find((each) => !allowsPass(each) && !task.tolerates?.includes(each.kind));
-  const reason = describeWithAdvice(gap ?? reasons[0], task);
+  const reason = describe(gap ?? reasons[0]);
   if (gap !== undefined) return { verdict: "unknown", reason };
-  // Renumbering forgets the length of a long lag, so it cannot follow a leader that crosses it entry by entry.
-  // Unlike a size, that ends no task early, because a later method may still decide.
-  const isLagTooLong = reasons.some((each) => each.kind === "largeGap" || isTooLarge(each));
-  if (task.givesUpAtSize && isLagTooLong) return afterGivingUp;
-  if (task.mustDecide) {
+  if (mustDecide(task.role)) {
     const cause = run.stopReason === "states" && { cause: run.stopReason };
     return { verdict: "unknown", reason, ...cause };
   }
 
   // A proof that fails has looked at no real execution, and a simulation looks for no violation.
-  const hasSearched = run.kind !== "proof" && task.scope.kind !== "latency";
+  const hasSearched = run.kind !== "proof" && property.kind !== "recoveryTime";
   return { verdict: hasSearched ? "none found" : "not checked", reason };
-}
-
-/** The capacity of a channel grows with the delay, so a fixed number could be lower than the one in effect. */
-function describeWithAdvice(reason: Reason, { setup }: Task): string {
-  // `--set capacity` cannot be combined with `--from`.
-  if (reason.kind !== "capacity" || setup.variant.rollout !== undefined)
-    return describeReason(reason);
-  const { capacity } = setup.searchConfig.bounds;
-  return `${describeReason(reason)}. To allow more than ${capacity}, use --set capacity=${4 * capacity}, which checks only one scenario`;
 }
 
 // A task that did not run to its end
@@ -227,7 +216,7 @@ export interface SkipReason {
   readonly kind: "skipped" | "notPromised" | "evaded" | "undecidable";
 }
 
-export function decideOmission({ mustDecide }: Policy, { kind, reason }: SkipReason): Decision {
+export function decideOmission(role: Role, { kind, reason }: SkipReason): Decision {
   switch (kind) {
     case "skipped":
       return { verdict: "not checked", reason, cause: "skipped" };
@@ -236,6 +225,6 @@ export function decideOmission({ mustDecide }: Policy, { kind, reason }: SkipRea
     case "evaded":
       return { verdict: "unknown", reason };
     case "undecidable":
-      return { verdict: mustDecide ? "unknown" : "not checked", reason };
+      return { verdict: mustDecide(role) ? "unknown" : "not checked", reason };
   }
 }

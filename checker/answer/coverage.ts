@@ -1,0 +1,114 @@
+/**
+ * Keeps a change from passing a check that never ran it. Suppose that a module has a handler for MsgSnap,
+ * and no search ever sends a snapshot. "No violation found" would then clear code that never ran.
+ */
+
+import { intersectionBy, uniq } from "es-toolkit";
+
+import { coversScope } from "#checker/core/findings/finding.ts";
+import type { MethodOutcome } from "#checker/core/findings/method.ts";
+import type { MethodKind } from "#checker/core/findings/search-statistics.ts";
+import { findProperty } from "#checker/core/properties/properties.ts";
+import { formatList } from "#traces/util/format.ts";
+import type { Gap, PropertyResult } from "./result.ts";
+
+/** The property "the searches have run all of the change". Reports and JUnit list it like any other. */
+export const codeCoverage = "CodeCoverage";
+
+/** What a task has run of a change. */
+export interface Coverage {
+  /** The module's statements that no sample, and no complete search, has run. */
+  readonly unreached: readonly Statement[];
+  /** Whether some step had another result than that of the variant's base. */
+  readonly differs: boolean;
+  /** Whether every step was compared. That is so for a module, but only in a sample for a JSON variant. */
+  readonly isExact: boolean;
+  /** Whether the task could take every kind of step, as only one with random faults can. */
+  readonly triesEveryStep: boolean;
+}
+
+export interface Statement {
+  readonly id: number;
+  /** As in "mine.mjs:7". Several statements can share a line. */
+  readonly location: string;
+  /** Whether only a proof must run it (see `ModuleStatement`). */
+  readonly isExempt: boolean;
+}
+
+const formatLocations = (statements: readonly Statement[]): string =>
+  formatList(uniq(statements.map(({ location }) => location)));
+
+// A whole check
+
+export interface MeasuredResult extends PropertyResult {
+  readonly coverage?: Coverage;
+}
+
+/** Returns a result if the searches have left out the change to `base`, or a part of it. */
+export function assessCoverage(results: readonly MeasuredResult[], base: string): Gap[] {
+  const measured = results.filter(({ coverage }) => coverage !== undefined);
+  if (measured.length === 0) return [];
+
+  // Only random faults try every kind of step, so only then must all code run while safety is tested.
+  const ofSafety = measured.filter(testsSafety);
+  const mustRunAll = ofSafety.some(({ coverage }) => coverage!.triesEveryStep);
+  const coverages = (mustRunAll ? ofSafety : measured).map(({ coverage }) => coverage!);
+
+  if (coverages.some(({ isExact }) => isExact) && !coverages.some(({ differs }) => differs)) {
+    const differsElsewhere = measured.some(({ coverage }) => coverage!.differs);
+    const steps = differsElsewhere ? "step that was checked for safety" : "checked step";
+    const reason = `it behaved exactly as ${base} in every ${steps}`;
+    return [{ property: codeCoverage, verdict: "unknown", reason }];
+  }
+
+  const unreached = listUnreached(coverages);
+  if (unreached.length === 0) return [];
+  const reason = `a statement, branch or operand at ${formatLocations(unreached)} never ran`;
+  return [{ property: codeCoverage, verdict: mustRunAll ? "unknown" : "not checked", reason }];
+}
+
+/** Lists the statements that none of some tasks has run. */
+export function listUnreached(coverages: readonly Coverage[]): readonly Statement[] {
+  const [first = [], ...others] = coverages.map(({ unreached }) => unreached);
+  return others.reduce((a, b) => intersectionBy(a, b, ({ id }) => id), first);
+}
+
+function testsSafety({ property }: PropertyResult): boolean {
+  const kind = findProperty(property)?.kind;
+  return kind === "safety" || kind === "reads";
+}
+
+// A proof
+
+/** One run of a method on a change (see check/coverage.ts). */
+export interface MeasuredRun {
+  readonly kind: MethodKind;
+  readonly outcome: MethodOutcome;
+  readonly unreached: readonly Statement[];
+  /** Whether the change is a module, and has acted like its base in this run, apart from its log lines. */
+  readonly missesChange: boolean;
+  /** Whether a script has passed the module as an object, so that nothing is known about its statements. */
+  readonly isObject: boolean;
+}
+
+export const unmeasuredObject =
+  "a module that is passed as an object has no source, so its coverage cannot be measured; pass its path";
+
+/**
+ * Makes a proof fail if it has not run all of a module's code, or has never seen it make a difference. Its
+ * abstraction may lack the very step that the module changes. Any other outcome is returned as it is.
+ */
+export function rejectPartialProof(run: MeasuredRun): MethodOutcome {
+  const { kind, outcome } = run;
+  const failure = describeCoverageGap(run);
+  if (kind !== "proof" || failure === null || !outcome.findings.some(coversScope)) return outcome;
+
+  const findings = outcome.findings.filter((finding) => !coversScope(finding));
+  return { findings, searches: [{ states: 0, stopReason: null, failure, failureKind: "partial" }] };
+}
+
+function describeCoverageGap({ isObject, unreached, missesChange }: MeasuredRun): string | null {
+  if (isObject) return unmeasuredObject;
+  if (unreached.length > 0) return `it never ran the code at ${formatLocations(unreached)}`;
+  return missesChange ? "the module acted like its base in all of its steps" : null;
+}

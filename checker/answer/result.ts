@@ -1,0 +1,68 @@
+/**
+ * Defines what every engine hands over: a list of results, each with a verdict about one property.
+ *
+ *     ElectionSafety          none found
+ *     ElectionSafety          holds
+ *     EventuallyStableLeader  unknown      the search reached the time limit
+ *
+ * An engine adds what it likes, such as a trace or the name of a search. No rule can read that.
+ */
+
+import type { StopReason } from "#checker/core/explore/limits.ts";
+import { findInvariant } from "#checker/core/properties/properties.ts";
+
+export interface PropertyResult {
+  readonly property: string;
+  readonly verdict: Verdict;
+  /** Why the verdict is not "holds". It is only ever printed. */
+  readonly reason?: string;
+  readonly cause?: Cause;
+}
+
+/** A result that says why something has no answer. */
+export interface Gap extends PropertyResult {
+  readonly verdict: "unknown" | "not checked";
+  readonly reason: string;
+}
+
+/** Of several results about one property, the one whose verdict comes first here stands for all. */
+export const verdicts = [
+  // The judge, or a replay of real code, has confirmed a counterexample.
+  "violated",
+  // An answer is needed and missing, or a violation is suspected.
+  "unknown",
+  // A proof or a complete search has covered every execution within the bounds.
+  "holds",
+  // A simulation has measured it.
+  "estimated",
+  // A search was complete, but none of its executions puts the property to the test.
+  "vacuous",
+  // A search has done all that it was meant to, but could not have ruled out a violation.
+  "none found",
+  // The search shows nothing about it, and does not have to.
+  "not checked",
+] as const;
+export type Verdict = (typeof verdicts)[number];
+
+/** The reasons for a missing answer on which other code depends. */
+export type Cause =
+  | StopReason
+  // There are signs of a violation, but no counterexample.
+  | "suspicion"
+  // A user's code has thrown, hung, or broken its contract. Or Redis has failed.
+  | "error"
+  // A bug in quorate has ended the search.
+  | "crash"
+  // A rule that the user has given has had no effect.
+  | "idleRule"
+  | "skipped";
+
+export const isViolation = <Result extends PropertyResult>(
+  result: Result,
+): result is Result & { verdict: "violated" } => result.verdict === "violated";
+
+export const isError = ({ cause }: Pick<PropertyResult, "cause">): boolean =>
+  cause === "error" || cause === "crash";
+
+export const isAboutSafety = ({ property }: Pick<PropertyResult, "property">): boolean =>
+  findInvariant(property)?.kind === "safety";

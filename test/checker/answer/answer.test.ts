@@ -1,0 +1,41 @@
+/** Tests the rules on results of no particular engine. check/verdict.test.ts has those that only a check meets. */
+
+import { expect, test } from "vitest";
+
+import { decide } from "#checker/answer/decide.ts";
+import { formatResultsAsJunit, type ResultGroup } from "#checker/answer/junit.ts";
+import { verdicts, type PropertyResult, type Verdict } from "#checker/answer/result.ts";
+
+const about = (property: string, verdict: Verdict) => ({ property, verdict, message: verdict });
+
+test("no results are no PASS", () => {
+  expect(decide([]).answer).toBe("unknown");
+});
+
+test("a doubt is an objection even beside a violation of the same property", () => {
+  const [holds, doubt, violation] = (["holds", "unknown", "violated"] as const).map((verdict) =>
+    about("NoPanic", verdict),
+  ) as PropertyResult[];
+  expect(decide([holds!, doubt!, violation!])).toEqual({
+    answer: "fail",
+    objections: [doubt, violation],
+  });
+});
+
+test.for(["holds", "none found"] as const)(
+  "JUnit has a failure exactly if the answer is no PASS, and a success only for %s",
+  (success) => {
+    for (const first of verdicts)
+      for (const second of verdicts) {
+        const results = [about("NoPanic", first), about("LinearizableReads", second)];
+        const group: ResultGroup = { label: "mine", results, success };
+        const xml = formatResultsAsJunit([group], 0);
+        const count = (tag: string) => xml.split(`<${tag} `).length - 1;
+
+        const { answer } = decide(results);
+        const successes = results.filter(({ verdict }) => verdict === success);
+        expect(count("failure") === 0, `${first}, ${second}`).toBe(answer === "pass");
+        expect(count("testcase") - count("failure") - count("skipped")).toBe(successes.length);
+      }
+  },
+);
