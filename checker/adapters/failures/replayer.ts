@@ -1,6 +1,7 @@
 /** Repeats schedules in new processes of an adapter, several at a time if it can. */
 
 import { AdapterPool, type AdapterOptions } from "#checker/adapters/protocol/pool.ts";
+import { ExitAfterPanic } from "#checker/adapters/protocol/process.ts";
 import type { Matching } from "#checker/adapters/run/network.ts";
 import { replaySchedule } from "#checker/adapters/run/replay.ts";
 import type { Run, RunOptions } from "#checker/adapters/run/run.ts";
@@ -21,7 +22,7 @@ const hangCost = 15_000;
 export class Replayer {
   /** The work so far, in commands. */
   cost = 0;
-  #pool: AdapterPool;
+  readonly #pool: AdapterPool;
 
   private constructor(readonly options: ReplayOptions) {
     this.#pool = new AdapterPool(options);
@@ -41,9 +42,8 @@ export class Replayer {
   }
 
   /** Ends the processes, so that the next replay gets a new one. */
-  async renew(): Promise<void> {
-    await this.#pool.stop();
-    this.#pool = new AdapterPool(this.options);
+  renew(): Promise<void> {
+    return this.#pool.stop();
   }
 
   /** @throws LimitReachedError, or UsageError if an answer is wrong. */
@@ -52,16 +52,23 @@ export class Replayer {
     limits.throwIfReached();
     const runOptions = { ...this.options, budget: { left: Infinity } };
     const runs: Run[] = [];
-    let started = 0;
+    const waiting = [...schedules.keys()];
 
     const processes = this.options.hello.clusters ? 1 : jobs;
     await this.#pool.serve(Math.min(lanes, schedules.length), processes, (lane) => {
-      if (started === schedules.length) return null;
-      const i = started++;
-      return replaySchedule(lane, schedules[i]!, runOptions, matching).then((run) => {
-        runs[i] = run;
-        this.cost += measureCost(run);
-      });
+      const i = waiting.shift();
+      if (i === undefined) return null;
+      return replaySchedule(lane, schedules[i]!, runOptions, matching).then(
+        (run) => {
+          runs[i] = run;
+          this.cost += measureCost(run);
+        },
+        (error: unknown) => {
+          if (!(error instanceof ExitAfterPanic)) throw error;
+          this.cost += deathCost;
+          waiting.push(i);
+        },
+      );
     });
     return runs;
   }

@@ -108,10 +108,10 @@ export const savedRunSchema = createDocumentSchema(
     variety: Type.String(),
     replays: replaysSchema,
     isShrunk: Type.Boolean(),
-    /** The adapter's command. It is only ever shown and compared. */
-    command: Type.Array(Type.String()),
+    /** Is neither written nor read, since a command may hold a secret. Files of quorate 1.4 have it. */
+    command: Type.Optional(Type.Array(Type.String())),
     hello: savedHelloSchema,
-    /** The end of the adapter's standard error, if its process has died. */
+    /** The lines of a panic, or the end of the adapter's standard error if its process has died. */
     errorOutput: Type.Optional(Type.Array(singleLineTextSchema)),
     skip: Type.Array(propertySchema),
     maxRounds: Type.Optional(countSchema),

@@ -1,6 +1,6 @@
 /**
- * Finds why a process has died in what it wrote to standard error. Runtimes differ in where they say it.
- * Go, Java and Rust begin with the cause and then list the stack, whereas Python ends with the cause:
+ * Finds the cause in the text of a panic, or in what a process wrote to standard error before it died. Runtimes
+ * differ in where they say it. Go, Java and Rust begin with the cause, whereas Python ends with it:
  *
  *     panic: log not found                  Traceback (most recent call last):
  *     goroutine 1 [running]:                  File "adapter.py", line 9, in <module>
@@ -9,19 +9,19 @@
 
 import { stripVTControlCharacters } from "node:util";
 
-import { toPlainLine } from "#traces/util/escape.ts";
+import { escapeUntrustedText, toPlainLine } from "#traces/util/escape.ts";
 
 export interface LastWords {
-  /** The line that names the cause, or else the last one. It is null if nothing was written. */
+  /** The line that names the cause. It is null if nothing was written. */
   readonly cause: string | null;
-  /** The lines around it. */
+  /** The text, with its indentation, and safe to print. */
   readonly lines: readonly string[];
 }
 
 /** How the runtimes of Go, Java, Rust, Python, JavaScript, C and C++ report an error that nothing caught. */
 const causePattern = new RegExp(
   [
-    "^(panic|fatal error): ",
+    "^(panic|fatal error|FATAL ERROR): ",
     "^Exception in thread ",
     "^thread .* panicked at ",
     String.raw`^[\w.$]*(Error|Exception)\b( \[\w+\])?(:|$)`,
@@ -31,22 +31,59 @@ const causePattern = new RegExp(
   ].join("|"),
 );
 
-const linesAround = 15;
+/** Before this, V8 names whichever phase of its collector has given up. */
+const collectorPhase = /(?<=^FATAL ERROR: ).*Allocation failed - /;
 
+/** A saved run has room for this much in one line. A longer one is continued in the next. */
+const linePart = /.{1,5000}/gu;
+
+/** Python's frames come before the cause. What is further back is the library's ordinary log. */
+const maxLinesBeforeCause = 100;
+
+/** Reads the end of a process's standard error. If no line looks like a cause, the last one is taken for it. */
 export function readLastWords(output: string): LastWords {
-  const lines = stripVTControlCharacters(output)
-    .split(/\r?\n/)
-    .filter((line) => line.trim() !== "");
-  if (lines.length === 0) return { cause: null, lines: [] };
+  const lines = splitLines(output);
+  if (lines.length === 0) return { cause: null, lines };
 
   const found = lines.findLastIndex((line) => causePattern.test(line));
   const position = found === -1 ? lines.length - 1 : found;
-  // Rust puts the message on the next line.
-  const length = lines[position]!.endsWith(":") ? 2 : 1;
   return {
-    cause: toPlainLine(lines.slice(position, position + length).join(" ")),
-    lines: lines
-      .slice(Math.max(0, position - linesAround), position + linesAround)
-      .map(toPlainLine),
+    cause: quoteCause(lines, position),
+    lines: lines.slice(Math.max(0, position - maxLinesBeforeCause)),
   };
+}
+
+/** Reads the field `panic` of an answer. */
+export function readPanic(text: string): LastWords {
+  const lines = splitLines(text);
+  if (lines.length === 0) return { cause: null, lines };
+  if (!lines[0]!.startsWith("Traceback ")) return { cause: quoteCause(lines, 0), lines };
+
+  const lastFrame = lines.findLastIndex((line) => line.startsWith("  File "));
+  const position = lines.findIndex((line, i) => i > lastFrame && /^\S/.test(line));
+  return { cause: quoteCause(lines, Math.max(0, position)), lines };
+}
+
+/** Returns up to `count` lines, from the last one on that is part of `cause`. */
+export function excerptLines(lines: readonly string[], cause: string, count: number): string[] {
+  const position = lines.findLastIndex((line) => cause.endsWith(toPlainLine(line)));
+  const start = Math.max(0, Math.min(position, lines.length - count));
+  return lines.slice(start, start + count);
+}
+
+const splitLines = (text: string): string[] =>
+  stripVTControlCharacters(text.toWellFormed())
+    .split(/\r?\n/)
+    .filter((line) => line.trim() !== "")
+    .flatMap((line) => escapeUntrustedText(line.replaceAll("\t", "    ")).match(linePart)!);
+
+function quoteCause(lines: readonly string[], position: number): string {
+  const line = lines[position]!.replace(collectorPhase, "");
+  // Rust puts the message on the next line.
+  if (line.endsWith(":")) return toPlainLine(`${line} ${lines[position + 1] ?? ""}`);
+  if (!/^[\w.$]*(Error|Exception)$/.test(line)) return toPlainLine(line);
+
+  // Without a message, only the innermost frame tells one failed assertion from another.
+  const frame = lines[position + 1] ?? lines.findLast((each) => each.startsWith("  File "));
+  return toPlainLine(`${line} ${frame ?? ""}`);
 }

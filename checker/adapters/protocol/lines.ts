@@ -1,13 +1,17 @@
 /** Writes the lines of commands, and reads those of answers. */
 
+import { attempt } from "es-toolkit";
+
 import { findSchemaError } from "#traces/format/schema-errors.ts";
 import { truncate } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
+import { cutBodies } from "./bodies.ts";
 import {
   answerSchema,
   helloSchema,
   protocolVersion,
   resetAnswerSchema,
+  type Answer,
   type Command,
 } from "./schema.ts";
 
@@ -21,11 +25,12 @@ export function formatCommand(
   const fields = `{"op":"${op}","cluster":${cluster},"member":${member},"seed":${seed},"arg":${arg}`;
   if (message === undefined) return `${fields}}\n`;
   const { from, body } = message;
-  return `${fields},"from":${from},"body":${typeof body === "number" ? body : JSON.stringify(body)}}\n`;
+  return `${fields},"from":${from},"body":${body as string}}\n`;
 }
 
 /**
  * Parses the answer to a command. The result matches that command's schema, unless it has a `panic`.
+ * The `body` of each message is left as the text that the adapter wrote.
  *
  * @throws UsageError if the line is no such answer.
  */
@@ -40,12 +45,33 @@ export function parseAnswer(line: string, command: Command): object {
     );
   }
 
-  const panic = (answer as { panic?: unknown } | null)?.panic;
-  if (typeof panic === "string" && panic !== "" && command.op !== "hello") return { panic };
+  if (hasPanic(answer) && command.op !== "hello") return { panic: answer.panic };
 
   const problem = findSchemaError(selectSchema(command), answer);
-  if (problem !== null) throw createAnswerError(command, problem);
+  if (problem !== null) throw createAnswerError(command, `${problem} ${advise(command, line)}`);
+  if (command.op === "hello" || command.op === "reset") return answer as object;
+
+  const { sent, first, log } = answer as Answer;
+  if (first && log && !Number.isSafeInteger(first + log.length))
+    throw createAnswerError(command, `first: expected a log that ends before 2^53, got ${first}.`);
+  if (sent?.length)
+    cutBodies(line).forEach((body, i) => ((sent[i] as { body: unknown }).body = body));
   return answer as object;
+}
+
+function hasPanic(answer: unknown): answer is { panic: string } {
+  const panic = (answer as { panic?: unknown } | null)?.panic;
+  return typeof panic === "string" && panic !== "";
+}
+
+export const isPanicLine = (line: string): boolean =>
+  hasPanic(attempt(() => JSON.parse(line) as unknown)[1]);
+
+/** A line of a library's log may be JSON too, so the user must see which line was taken for the answer. */
+function advise({ op }: Command, line: string): string {
+  const quote = `It wrote ${quoteLine(line)}.`;
+  if (op !== "hello" || line.includes('"network"')) return quote;
+  return `${quote} Its "network" must be "any" if your transport can duplicate a message, "once" if it can only lose and reorder them, or "stream" if it is like TCP.`;
 }
 
 function selectSchema({ op }: Command): object {

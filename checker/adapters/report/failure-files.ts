@@ -3,13 +3,14 @@
  * find, so the file of an earlier search is never replaced: the next one is called NoPanic-2.json.
  */
 
-import { existsSync, readFileSync } from "node:fs";
+import { existsSync, globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
 import { attempt, isEqual, omit, range } from "es-toolkit";
 
 import type { Failure } from "#checker/adapters/failures/investigate.ts";
 import type { SavedRun } from "#checker/adapters/failures/saved-run.ts";
+import { propertyNames } from "#checker/adapters/run/properties.ts";
 import { serializeQuorateDocument } from "#traces/format/write.ts";
 import { removeOwnFile, saveFiles } from "#traces/save/save-files.ts";
 import { toSavedRun } from "./documents.ts";
@@ -18,14 +19,20 @@ export class FailureFiles {
   readonly paths = new Map<Failure, string>();
   readonly #numbers = new Map<Failure, number>();
 
-  constructor(
-    private readonly directory: string,
-    private readonly command: readonly string[],
-  ) {}
+  constructor(private readonly directory: string) {}
+
+  /** The failures that other searches have left in the folder. */
+  get earlier(): string[] {
+    const own = [...this.paths.values()];
+    return globSync(`{${propertyNames.join(",")}}{,-*}.json`, { cwd: this.directory })
+      .sort()
+      .map((name) => join(this.directory, name))
+      .filter((path) => !own.includes(path));
+  }
 
   /** @throws UsageError if the file cannot be written. */
   save(failure: Failure): void {
-    const run = toSavedRun(failure, this.command);
+    const run = toSavedRun(failure);
     const number = this.#numbers.get(failure) ?? this.#findFreeNumber(run);
     const text = serializeQuorateDocument(run, this.directory);
     saveFiles(this.directory, new Map([[nameFile(run, number), text]]));
@@ -36,7 +43,7 @@ export class FailureFiles {
   /** Repeating a search finds the same failures. Their earlier files then serve, and the new copies go. */
   dropCopies(): void {
     for (const [failure, number] of this.#numbers) {
-      const run = toSavedRun(failure, this.command);
+      const run = toSavedRun(failure);
       const earlier = range(1, number).map((each) => this.#locate(run, each));
       const original = earlier.find((path) => hasSameRun(path, run));
       if (original === undefined) continue;

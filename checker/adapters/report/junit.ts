@@ -37,11 +37,18 @@ function listCases(property: string, report: TestReport, runs: readonly SavedRun
     return report.checked.some((name) => name === property) ? [{ classname, name: property }] : [];
 
   return own.map((failure, i) => {
-    const table = formatRunTable(runs[report.failures.indexOf(failure)]!);
-    const repeat = failure.file ? ["", formatReplayCommand(failure.file, report.command)] : [];
+    const run = runs[report.failures.indexOf(failure)]!;
+    const repeat = failure.file ? ["", formatReplayCommand(failure.file)] : [];
     const prefix = failure.verdict === "unknown" ? "UNKNOWN: " : "";
     const message = prefix + describeFailure(failure);
-    const details = [message, "", ...table, ...repeat].join("\n");
+    const details = [
+      message,
+      "",
+      ...formatRunTable(run),
+      "",
+      ...(run.errorOutput ?? []),
+      ...repeat,
+    ].join("\n");
     const name = i === 0 ? property : `${property} (${i + 1})`;
     return { classname, name, outcome: { kind: "failure", message, details } };
   });

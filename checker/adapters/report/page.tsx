@@ -69,7 +69,7 @@ function FailureSection({
           <Prose text={`Options: ${run.setup.note}`} />
         </p>
       )}
-      {file !== undefined && <CommandBlock command={formatReplayCommand(file, run.command)} />}
+      {file !== undefined && <CommandBlock command={formatReplayCommand(file)} />}
       <Preformatted lines={formatRunTable(run)} />
       {run.errorOutput?.length ? <Preformatted lines={run.errorOutput} /> : null}
       <RunDiagram run={run} />

@@ -1,7 +1,5 @@
 /** The properties that a run of an adapter checks. One that means the same as one of the model has its name. */
 
-import type { LastWords } from "#checker/adapters/protocol/last-words.ts";
-
 /**
  * The optional fields of an answer without which each property cannot be checked. A screen lists failures in
  * this order, which begins with what a client would notice.
@@ -31,7 +29,9 @@ export const propertyNames = Object.keys(fieldsByProperty) as PropertyName[];
 /** Ends a run. Its message is a clause that says what happened. */
 export class Violation extends Error {
   /** Set if the adapter's process has died. */
-  death: { readonly isHang: boolean; readonly lastWords: LastWords } | undefined;
+  death: { readonly isHang: boolean } | undefined;
+  /** The lines of a panic, or what a process wrote to standard error before it died. */
+  errorOutput: readonly string[] | undefined;
 
   /** @param variety - Tells different failures of one property apart, such as two panics. */
   constructor(
@@ -49,16 +49,13 @@ export class Violation extends Error {
 
   /** Two violations with the same key count as one failure. */
   get key(): string {
-    return `${this.property} ${this.variety}`;
+    return identifyFailure(this);
   }
 }
 
-/** Two panics are the same if their texts differ only in numbers, addresses and lists of those. */
-export const classifyPanic = (text: string): string =>
-  text
-    .replaceAll(/0x[\da-f]+|\b[\da-f-]{8,}\b|-?\d+/gi, "N")
-    .replaceAll(/N([\s,]+N)+/g, "N")
-    .slice(0, 200);
+/** The variety of a panic has an N for each number. Leaving out those and all punctuation makes `[]` equal `[1, 2.5]`. */
+export const identifyFailure = ({ property, variety }: Pick<Violation, "property" | "variety">) =>
+  `${property} ${variety.replaceAll(/N|\P{L}/gu, "")}`;
 
 /** Reports a violation. It returns only if the user has left the property out. */
 export type Fail = (property: PropertyName, reason: string, variety?: string) => void;

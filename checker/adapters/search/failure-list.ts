@@ -1,22 +1,32 @@
 /**
- * Sorts the failing runs of a search into failures, and has each new one investigated. Two kinds of run are only
- * *suspects* at first. A cluster that seems stuck may merely be slow, and a process that dies ends all of its runs.
+ * Sorts the failing runs of a search into failures, and has each new one investigated. Three kinds of run are only
+ * *suspects* at first. A cluster that seems stuck may merely be slow, a process that dies ends all of its runs, and
+ * a recovery that a limit has cut short may have been stuck.
  */
 
 import {
   adaptOptions,
   investigate,
   isConfirmed,
+  patience,
   repeatRun,
   violationOf,
   type Failure,
   type InvestigationOptions,
 } from "#checker/adapters/failures/investigate.ts";
 import { Replayer } from "#checker/adapters/failures/replayer.ts";
+import type { SavedFile } from "#checker/adapters/failures/saved-files.ts";
+import { identifyFailure } from "#checker/adapters/run/properties.ts";
 import type { Run } from "#checker/adapters/run/run.ts";
+import type { Limits } from "#checker/core/explore/limits.ts";
 import type { Statistics } from "./statistics.ts";
 
 export type FailureListener = (failure: Failure, stage: "found" | "investigated") => void;
+
+/** A failure that the user has accepted. The search counts the runs that end in it, and goes on. */
+export interface KnownFailure extends SavedFile {
+  runs: number;
+}
 
 /** Each death costs the start of a process. */
 const maxDeaths = 100;
@@ -27,7 +37,10 @@ const maxFailuresPerProperty = 10;
 
 export class FailureList {
   readonly failures: Failure[] = [];
+  readonly known: readonly KnownFailure[];
   deaths = 0;
+  /** Of the recoveries that a limit has cut short, the one that had lasted longest, until it has been finished. */
+  oldestCut: Run | undefined;
 
   #hasHung = false;
   readonly #uninvestigated: Failure[] = [];
@@ -38,10 +51,13 @@ export class FailureList {
   readonly #bystanders: Run[] = [];
 
   constructor(
-    private readonly options: InvestigationOptions,
+    private options: InvestigationOptions,
     private readonly statistics: Statistics,
     private readonly listener: FailureListener,
-  ) {}
+    known: readonly SavedFile[],
+  ) {
+    this.known = known.map((file) => ({ ...file, runs: 0 }));
+  }
 
   get hasNew(): boolean {
     return this.#uninvestigated.length + this.#stuck.size + this.#bystanders.length > 0;
@@ -49,15 +65,41 @@ export class FailureList {
 
   findReasonToGiveUp(): "hang" | "deaths" | null {
     if (this.#hasHung) return "hang";
-    return this.deaths >= maxDeaths ? "deaths" : null;
+    return this.deaths >= maxDeaths && this.failures.length > 0 ? "deaths" : null;
   }
 
   /** @param isShared - Whether other runs were in the same process. */
   add(run: Run, steps: number, isShared: boolean): void {
     const { key, isStuck, death } = run.violation!;
     if (death !== undefined && isShared) this.#bystanders.push(run);
-    else if (!isStuck || this.#find(key)?.replays.reproduced) this.#register(run, steps);
+    else if (!isStuck || this.#isEstablished(key)) this.#register(run, steps);
     else if (!this.#stuck.has(key)) this.#stuck.set(key, run);
+  }
+
+  /** Notes a run that a limit has ended. */
+  addCut(run: Run): void {
+    if (measureRecovery(run) > measureRecovery(this.oldestCut)) this.oldestCut = run;
+  }
+
+  /**
+   * Examines what the end of a search has left open. A stuck recovery lasts far longer than any other, so a
+   * limit may cut all of those, and the oldest is the likeliest to be one.
+   *
+   * @throws LimitReachedError, or UsageError if an answer is wrong.
+   */
+  async examineRest(steps: number, stopsAtFirst: boolean, limits: Limits): Promise<void> {
+    this.options = { ...this.options, limits };
+    if (this.oldestCut !== undefined) {
+      const { setup, steps: taken, recovery } = this.oldestCut;
+      const schedule = { setup, steps: taken.slice(0, recovery!.start), recovery: recovery!.plan };
+      limits.progress.note("finishing the last recovery");
+      const [run] = await Replayer.use({ ...this.options, patience: patience.search }, (replayer) =>
+        replayer.replay([schedule]),
+      );
+      this.oldestCut = undefined;
+      if (run!.violation !== undefined) this.add(run!, steps, false);
+    }
+    await this.investigateNew(steps, stopsAtFirst);
   }
 
   /** @throws LimitReachedError, or UsageError if an answer is wrong. */
@@ -84,6 +126,15 @@ export class FailureList {
     return this.failures.find((failure) => violationOf(failure).key === key);
   }
 
+  #listKnown(key: string): KnownFailure[] {
+    return this.known.filter(({ saved }) => identifyFailure(saved) === key);
+  }
+
+  #isEstablished(key: string): boolean {
+    const failure = this.#find(key);
+    return failure === undefined ? this.#listKnown(key).length > 0 : isConfirmed(failure);
+  }
+
   #register(run: Run, steps: number): void {
     const { key, property, death } = run.violation!;
     if (death !== undefined) this.deaths += 1;
@@ -91,8 +142,12 @@ export class FailureList {
     // A member that has panicked cannot go on, so its run has ended even if the user has left that out.
     if (this.options.skip.includes(property)) return;
 
-    const known = this.#find(key);
-    if (known !== undefined) return this.#countAgain(known, run);
+    const known = this.#listKnown(key);
+    for (const each of known) each.runs += 1;
+    if (known.length > 0) return;
+
+    const earlier = this.#find(key);
+    if (earlier !== undefined) return this.#countAgain(earlier, run);
     const similar = this.failures.filter((each) => violationOf(each).property === property);
     if (similar.length >= maxFailuresPerProperty) return;
 
@@ -163,3 +218,7 @@ export class FailureList {
     return judged;
   }
 }
+
+/** Returns the number of steps that a run has spent in its recovery. */
+const measureRecovery = (run: Run | undefined): number =>
+  run?.recovery === undefined ? 0 : run.steps.length - run.recovery.start;

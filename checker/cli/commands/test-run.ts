@@ -1,11 +1,13 @@
 /** Runs `quorate test`: searches, saves each failure at once, and then writes the report and the screen. */
 
+import { randomInt } from "node:crypto";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
 
 import { attempt } from "es-toolkit";
 
 import { isConfirmed, violationOf, type Failure } from "#checker/adapters/failures/investigate.ts";
+import { readSavedFiles } from "#checker/adapters/failures/saved-files.ts";
 import type { SavedRun } from "#checker/adapters/failures/saved-run.ts";
 import { maxLanes } from "#checker/adapters/protocol/pool.ts";
 import { maxMembers } from "#checker/adapters/protocol/schema.ts";
@@ -15,11 +17,14 @@ import { formatTestJunit } from "#checker/adapters/report/junit.ts";
 import { renderTestPage } from "#checker/adapters/report/page.tsx";
 import type { TestReport } from "#checker/adapters/report/schema.ts";
 import { removableNames } from "#checker/adapters/search/profile.ts";
-import { searchAdapter, type SearchOptions } from "#checker/adapters/search/search.ts";
+import {
+  searchAdapter,
+  unlimitedSteps,
+  type SearchOptions,
+} from "#checker/adapters/search/search.ts";
 import { exitCodes } from "#checker/cli/exit-codes.ts";
 import { runInterruptibly } from "#checker/cli/interrupt.ts";
 import { formatTestScreen } from "#checker/cli/output/test-screen.ts";
-import { LimitReachedError } from "#checker/core/explore/limits.ts";
 import type { ProgressReporter } from "#checker/core/explore/progress-reporter.ts";
 import { serializeQuorateDocument } from "#traces/format/write.ts";
 import { parseDestination } from "#traces/save/destination.ts";
@@ -35,14 +40,16 @@ export interface TestFlags extends AdapterFlags {
   readonly members?: readonly string[];
   readonly maxRounds?: number;
   readonly without?: readonly string[];
-  readonly steps: number;
-  readonly seed: number;
+  readonly known?: readonly string[];
+  readonly steps?: number;
+  readonly seed?: number | "random";
   readonly first?: true;
   readonly jobs?: number;
   readonly out?: string | false;
   readonly format: "text" | "json" | "junit";
 }
 
+const defaultSteps = 1_000_000;
 const defaultFolder = join("traces-out", "test");
 
 /** One thread checks the answers of all processes, and more than this would wait for it. */
@@ -59,7 +66,7 @@ export function runTestCommand(
     const given = { ...readAdapterFlags(command, flags, signal), ...readSearchFlags(flags) };
     const { progress } = given.limits;
     const { folder, page } = await openDestination(flags.out);
-    const files = folder && new FailureFiles(folder.path, command);
+    const files = folder && new FailureFiles(folder.path);
 
     const onFailure: SearchOptions["onFailure"] = (failure, stage) => {
       // The screen can still show a failure that cannot be saved, so the search goes on.
@@ -69,45 +76,45 @@ export function runTestCommand(
       announce(failure, stage, files?.paths.get(failure), progress);
     };
     const options = { ...given, onFailure };
-    const result = await searchAdapter(options).catch(explainEarlyStop).finally(progress.done);
-    if (result === null) {
-      out('UNKNOWN  The adapter had not answered "hello" when the search was stopped.');
-      return exitCodes.unknown;
-    }
+    // A job that is killed prints no screen.
+    if (given.seed !== (flags.seed ?? 1)) progress.print(`Searching with --seed ${given.seed}`);
+    const result = await searchAdapter(options).finally(progress.done);
 
     files?.dropCopies();
     const seconds = (performance.now() - startMs) / 1000;
-    const report = buildTestReport(result, options, files?.paths ?? new Map(), seconds);
-    const runs = sortFailures(result.failures).map((failure) => toSavedRun(failure, command));
+    const report = buildTestReport(
+      result,
+      options,
+      files ?? { paths: new Map(), earlier: [] },
+      seconds,
+    );
+    const runs = sortFailures(result.failures).map(toSavedRun);
     let savedPage;
     try {
       savedPage = await saveReport(report, runs, folder, page);
     } finally {
-      out(formatOutput(report, runs, flags, savedPage));
+      out(formatOutput(report, runs, flags, command, savedPage));
     }
     return exitCodes[report.answer];
   });
 }
 
-function readSearchFlags({
-  members,
-  without = [],
-  jobs,
-  skip,
-  maxRounds,
-  steps,
-  seed,
-  first,
-}: TestFlags) {
+function readSearchFlags(flags: TestFlags) {
+  const { members, without = [], known = [], jobs, skip, maxRounds, first } = flags;
   if (jobs !== undefined && jobs > maxLanes)
     throw new UsageError(`--jobs ${jobs}: expected at most ${maxLanes}.`);
   if (skip?.includes("ElectionRounds"))
     throw new UsageError(
       "--skip ElectionRounds: only --max-rounds checks that, so leave out that flag.",
     );
+
+  // Where such a search ends depends on the machine anyway, and a nightly job must not repeat the last one.
+  const isTimed = flags.steps === undefined && flags.maxSeconds !== undefined;
+  const { steps = isTimed ? unlimitedSteps : defaultSteps, seed = isTimed ? "random" : 1 } = flags;
   return {
     steps,
-    seed,
+    seed: seed === "random" ? randomInt(2, 2 ** 32) : seed,
+    known: readSavedFiles(known),
     maxRounds,
     members: members?.map(parseSize),
     without: parseNames("--without", "move", without, removableNames),
@@ -132,12 +139,6 @@ async function openDestination(
   // A folder that cannot be written is refused now, and not when there is a failure to lose.
   await folder.save(() => new Map());
   return { folder };
-}
-
-/** Only the greeting lets a limit through, since the search itself has a result however early it stops. */
-function explainEarlyStop(error: unknown): null {
-  if (error instanceof LimitReachedError) return null;
-  throw error;
 }
 
 function announce(
@@ -182,9 +183,10 @@ function formatOutput(
   report: TestReport,
   runs: readonly SavedRun[],
   { format, verbose }: TestFlags,
+  command: readonly string[],
   page: string | undefined,
 ): string {
   if (format === "json") return serializeQuorateDocument(report).trimEnd();
   if (format === "junit") return formatTestJunit(report, runs).trimEnd();
-  return formatTestScreen(report, runs, page, verbose === true).join("\n");
+  return formatTestScreen(report, runs, { command, page, isVerbose: verbose === true }).join("\n");
 }

@@ -14,12 +14,11 @@ import {
 } from "./options.ts";
 import type { TestFlags } from "./test-run.ts";
 
-const defaultSteps = 1_000_000;
-
 const examples = `
 Examples:
   quorate test -- ./adapter
   quorate test --members 3 --max-seconds 60 -- python3 adapter.py
+  quorate test --max-seconds 8h --known known-failures -- ./adapter
 
 An adapter is a small program that hosts members of your library. To write one,
 read checker/docs/real-code.md in quorate's package.`;
@@ -34,12 +33,21 @@ export function addTestCommand(program: Command, context: CommandContext): void 
     .optionsGroup("What to check:")
     .option("--members <n>", "cluster sizes, up to 5; default: the adapter's", list)
     .option("--max-rounds <n>", "most elections that a recovery may take", createIntegerParser(0))
-    .option("--skip <names>", "properties to leave out, as for a known bug", list)
+    .option(
+      "--known <path>",
+      "a saved run, or a folder of them: count these failures, and fail only on new ones",
+      (path, earlier: readonly string[] = []) => [...earlier, path],
+    )
+    .option("--skip <names>", "properties to leave out", list)
     .option("--without <names>", "faults and requests to leave out, such as restart,compact", list)
     .optionsGroup("The search:")
-    .option("--steps <n>", "commands to search", createIntegerParser(1), defaultSteps)
-    .option("--max-seconds <time>", "time limit, including shrinking", parseDurationSeconds)
-    .option("--seed <n>", "seed of the search", parseSeed, 1)
+    .option("--steps <n>", "commands to search; default: a million", createIntegerParser(1))
+    .option(
+      "--max-seconds <time>",
+      "time limit; without --steps, search for this long with a new seed",
+      parseDurationSeconds,
+    )
+    .option("--seed <n>", 'seed of the search, or "random"; default: 1', parseSeed)
     .option("--first", "stop at the first failure")
     .option(
       "--jobs <n>",
@@ -60,7 +68,8 @@ export function addTestCommand(program: Command, context: CommandContext): void 
     });
 }
 
-function parseSeed(text: string): number {
+function parseSeed(text: string): number | "random" {
+  if (text === "random") return text;
   const seed = createIntegerParser(0)(text);
   if (seed >= 2 ** 32) throw new InvalidArgumentError(`Expected at most ${2 ** 32 - 1}.`);
   return seed;

@@ -3,6 +3,7 @@
 import { pick } from "es-toolkit";
 
 import type { SavedRun } from "#checker/adapters/failures/saved-run.ts";
+import { excerptLines } from "#checker/adapters/protocol/last-words.ts";
 import { formatRunTable } from "#checker/adapters/report/run-table.ts";
 import type { ReportedFailure, TestReport } from "#checker/adapters/report/schema.ts";
 import {
@@ -19,15 +20,21 @@ import { formatPath, formatSections, formatVerdict, joinParagraphs } from "./lay
 /** The page has all of them. */
 const maxErrorLines = 8;
 
+interface TestScreenOptions {
+  /** The adapter's command, which no report has. */
+  readonly command: readonly string[];
+  readonly page: string | undefined;
+  readonly isVerbose: boolean;
+}
+
 /** @param runs - The run of each of the report's failures. */
 export function formatTestScreen(
   report: TestReport,
   runs: readonly SavedRun[],
-  page: string | undefined,
-  isVerbose: boolean,
+  { command, page, isVerbose }: TestScreenOptions,
 ): string[] {
-  const { answer, failures, command } = report;
-  const headline = stateHeadline(report);
+  const { answer, failures } = report;
+  const headline = stateHeadline(report, command);
   const file = failures[0]?.file;
   const coverage = listCoverage(report);
   const messages = isVerbose ? [describeMessages(report)] : [];
@@ -44,7 +51,9 @@ export function formatTestScreen(
       ]),
     showsCoverage ? formatCoverage({ ...coverage, Messages: messages }) : [],
     [
-      ...formatSections(showsCoverage ? {} : pick(coverage, ["Recovery", "Rejoin", "Adapter"])),
+      ...formatSections(
+        showsCoverage ? {} : pick(coverage, ["Known", "Recovery", "Rejoin", "Adapter", "Earlier"]),
+      ),
       ...formatSections({ Checked: describeSearch(report) }),
       ...(page === undefined ? [] : [formatPath("Report", toPlainLine(page))]),
       ...(file === undefined ? [] : [formatPath("Repeat", formatReplayCommand(file, command))]),
@@ -52,18 +61,14 @@ export function formatTestScreen(
   ]);
 }
 
-/** Formats the table of a run, the options that the adapter chose for it, and its last words if it has died. */
+/** Formats the table of a run, the options that the adapter chose for it, and the lines of its panic. */
 export function formatRun(run: SavedRun): string[] {
   const { setup, errorOutput = [], reason } = run;
-  const position = Math.max(
-    0,
-    errorOutput.findLastIndex((line) => reason.includes(line)),
-  );
-  const start = Math.max(0, Math.min(position, errorOutput.length - maxErrorLines));
-  const lastWords = errorOutput.slice(start, start + maxErrorLines);
+  // The headline has a panic of one line.
+  const lines = errorOutput.length > 1 ? excerptLines(errorOutput, reason, maxErrorLines) : [];
   return joinParagraphs([
     formatRunTable(run),
-    formatSections({ Options: setup.note === undefined ? [] : [setup.note], Stderr: lastWords }),
+    formatSections({ Options: setup.note === undefined ? [] : [setup.note], Output: lines }),
   ]);
 }
 

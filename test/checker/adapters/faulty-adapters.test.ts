@@ -12,7 +12,7 @@ import { pollUntil, spawnQuorate } from "#test/support/processes.ts";
 import { slowTest } from "#test/support/suite.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { skipOnWindows } from "#test/support/windows.ts";
-import { searchToy, testToy, toyCommand, unwrap } from "./toy.ts";
+import { isRunning, searchToy, testToy, toyCommand, unwrap } from "./toy.ts";
 
 test.for([
   [
@@ -45,6 +45,16 @@ test.for([
     "print=tick INFO became leader",
     /"tick" at member \d: expected one line of JSON, got "INFO became leader"/,
   ],
+  ['print=tick {"level":"info"}', /missing required field "sent"\. It wrote "\{\\"level/],
+  [
+    'print=tick {"sent":[],"applied":[],"leader":false,"log":[1],"first":18446744073709551615}',
+    /"tick" at member \d: first: expected an integer/,
+  ],
+  [
+    'patch=tick {"first":9007199254740991,"log":[1,1]}',
+    /first: expected a log that ends before 2\^53/,
+  ],
+  ['patch=tick {"term":9007199254740992}', /term: expected an integer of less than 2\^53/],
   ["print=reset {}\n{}", /the adapter wrote "\{\}" when no command awaited an answer/],
 ] as const)("%s is one error", async ([flag, message]) => {
   const { code, out, err } = await testToy("--members 3", [flag]);
@@ -71,6 +81,7 @@ test("a command that does not start, or ends at once, is a usage error with its 
       "cannot start the adapter no-such-adapter: no such program",
     ) as string,
   });
+  expect((await run(join(import.meta.filename, "x"))).code).toBe(2);
   const { code, err } = await run(process.execPath, "-e", "throw new TypeError('no library')");
   expect(code).toBe(2);
   expect(err).toMatch(/exited with code 1 before it answered "hello"[^]*TypeError: no library/);
@@ -117,10 +128,6 @@ slowTest("a death that no single run causes is unknown", async () => {
   expect(failures[0]!.reason).toContain("out of memory");
   expect(code).toBe(3);
 });
-
-const isRunning = (pid: number): boolean =>
-  attempt(() => process.kill(pid, 0))[0] === null &&
-  !attempt(() => readFileSync(`/proc/${pid}/stat`, "utf8"))[1]?.includes(") Z ");
 
 const readPids = (path: string): number[] =>
   (attempt(() => readFileSync(path, "utf8"))[1] ?? "").split("\n").filter(Boolean).map(Number);
@@ -215,6 +222,11 @@ test.for([
     "Node.js",
     "a.js:1\nthrow e\n^\n\nTypeError: x is null\n    at f (a.js:1:7)\n\nNode.js v20",
     "TypeError: x is null",
+  ],
+  [
+    "V8",
+    "FATAL ERROR: Reached heap limit Allocation failed - JavaScript heap out of memory\n 1: 0xe4 [node]",
+    "FATAL ERROR: JavaScript heap out of memory",
   ],
   ["any other program", "one\n\u001b[31mgiving up\u001b[0m\n", "giving up"],
 ])("the cause of a death is found in the output of %s", ([, output, cause]) => {

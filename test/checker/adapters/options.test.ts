@@ -21,7 +21,10 @@ async function recordCommands(context: TestContext, options: string, ...flags: s
 
 test("the adapter gets exactly --steps commands, and each matches the published schema", async (context) => {
   const commands = await recordCommands(context, "--steps 1234", "network=stream");
-  expect(commands).toHaveLength(1234);
+  // A recovery that the limit has cut is finished on top, in one more run.
+  const ops = commands.slice(1234).map(({ op }) => op);
+  expect(commands.length).toBeGreaterThanOrEqual(1234);
+  expect(ops.lastIndexOf("reset")).toBe(ops.length === 0 ? -1 : 0);
   const validate = new Ajv2020({ allowUnionTypes: true }).compile({
     ...protocolSchema,
     anyOf: [{ $ref: "#/$defs/command" }],
@@ -59,7 +62,22 @@ slowTest("--max-seconds ends a search that would take hours", async () => {
   expect(report.answer).toBe(report.exercised.writes > 0 ? "pass" : "unknown");
 });
 
+slowTest("--max-seconds alone is not ended by the steps, and has a new seed", async () => {
+  const searches = [await searchToy("--max-seconds 0.2"), await searchToy("--max-seconds 0.2")];
+  expect(searches).toMatchObject([{ earlyEnd: "time" }, { earlyEnd: "time" }]);
+  expect(searches[0]!.seed).not.toBe(searches[1]!.seed);
+});
+
+slowTest("--seed random prints a seed that repeats the search", async () => {
+  const { out } = await testToy("--steps 1500 --seed random");
+  const seed = /--seed\s+(\d+)/.exec(out)![1];
+  const repeated = await testToy(`--steps 1500 --seed ${seed}`);
+  expect(repeated.out.split("Checked")[0]).toBe(out.split("Checked")[0]);
+  expect(seed).not.toBe("1");
+});
+
 test.for([
+  ["--known no-such-folder", "no-such-folder: cannot be read"],
   ["--members 6", "--members 6: expected numbers from 1 to 5."],
   ["--skip Recovers", '--skip: unknown property "Recovers"'],
   ["--skip ElectionRounds", "only --max-rounds checks that"],

@@ -73,8 +73,8 @@ slowTest("an adapter that wrongly calls itself deterministic causes no false ala
 slowTest("one search lists different panics apart, and the same one once", async () => {
   const { failures } = await searchToy("--steps 20000", ["cuts", "overflows"]);
   expect(
-    failures.map(({ reason }) => /cannot cut|overflows/.exec(reason)?.[0]).sort(),
-  ).toStrictEqual(["cannot cut", "overflows"]);
+    failures.map(({ reason }) => /cannot cut|too large/.exec(reason)?.[0]).sort(),
+  ).toStrictEqual(["cannot cut", "too large"]);
   for (const { runs } of failures) expect(runs).toBeGreaterThan(1);
 });
 

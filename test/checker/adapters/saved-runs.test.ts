@@ -31,7 +31,7 @@ function editRun(context: TestContext, changes: object): string {
 for (const name of readdirSync(archive)) {
   slowTest(`the archived ${name} fails again, with its table`, async () => {
     const { command, property } = readJson(join(archive, name));
-    const { code, out } = await replay(join(archive, name), command.slice(2));
+    const { code, out } = await replay(join(archive, name), command!.slice(2));
     expect(out).toMatch(new RegExp(`^FAIL  ${property}: `));
     expect(out).not.toContain("In step");
     expect(Math.max(...out.split("\n").map(({ length }) => length))).toBeLessThanOrEqual(80);
@@ -43,7 +43,7 @@ for (const name of readdirSync(archive)) {
 test("a replay on a mended library passes, and says what differs", async () => {
   const { code, out } = await replay(join(archive, "ElectionSafety.json"), []);
   expect(unwrap(out)).toMatch(
-    /^PASS ElectionSafety did not fail again in 10 replays .* The run was recorded with: node toy-raft.mjs forgets-vote In step \d+ of \d+, at member \d, "sent" is \[\] instead of \[Granted to \d\]/,
+    /^PASS ElectionSafety did not fail again in 10 replays .* In step \d+ of \d+, at member \d, "sent" is \[\] instead of \[Granted to \d\]/,
   );
   expect(code).toBe(0);
 });

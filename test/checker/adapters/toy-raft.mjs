@@ -125,11 +125,13 @@ class Member {
   answerAppend(from, { log, commit }) {
     this.role = "follower";
     if (!has("keeps-timer")) this.resetTimer();
+    // A follower that has missed two entries stays behind for ever.
+    if (has("never-catches-up") && log.length > this.log.length + 2) return;
     const isKnown = this.log[log.length - 1]?.term === log.at(-1).term;
     if (!isKnown && this.log.length > log.length)
       fail("cuts", `cannot cut ${this.log.length} entries`);
     if (!isKnown && this.term === 4)
-      fail("overflows", `term ${this.term} overflows at 0x${this.seed.toString(16)}`);
+      fail("overflows", `term ${this.term} is too large at 0x${this.seed.toString(16)}`);
     if (!isKnown)
       this.log = has("keeps-first-entry") ? log.with(0, this.log[0] ?? log[0]) : [...log];
     this.commit = has("lowers-commit") ? commit : Math.max(this.commit, commit);
@@ -221,7 +223,7 @@ function respond(command) {
       ...(network === "stream" ? ["disconnect"] : []),
     ];
     const habits = { clusters: !has("one-cluster"), deterministic: has("deterministic") };
-    return { electionTicks: 6, ops, network, ...habits };
+    return { electionTicks: Number(flags.get("election-ticks") ?? 6), ops, network, ...habits };
   }
   if (has("count")) appendFileSync(flags.get("count"), `${JSON.stringify(command)}\n`);
   commands += 1;

@@ -1,6 +1,9 @@
-/** Runs `quorate test` and `quorate replay` on toy-raft.mjs. */
+/** Runs `quorate test` and `quorate replay` on toy-raft.mjs, and on solo.mjs. */
 
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
+
+import { attempt } from "es-toolkit";
 
 import type { TestReport } from "#checker/adapters/report/schema.ts";
 import { runWithoutDefaults } from "#test/checker/cli/in-process.ts";
@@ -11,28 +14,37 @@ export const toyCommand = (...flags: string[]) => [
   ...flags,
 ];
 
+export const soloCommand = (...args: string[]) => [
+  process.execPath,
+  join(import.meta.dirname, "solo.mjs"),
+  ...args,
+];
+
 /** @param options - Separated by spaces. A path goes into `paths`, which follow them. */
-export function testToy(options: string, flags: string[] = [], ...paths: string[]) {
+export function testAdapter(options: string, command: string[], ...paths: string[]) {
   const given = [...options.split(" ").filter(Boolean), ...paths];
   const defaults = [
     ...(given.includes("--out") ? [] : ["--no-out"]),
     ...(given.includes("--jobs") ? [] : ["--jobs", "1"]),
   ];
-  return runWithoutDefaults(
-    "test",
-    "--quiet",
-    ...given,
-    ...defaults,
-    "--",
-    ...toyCommand(...flags),
-  );
+  return runWithoutDefaults("test", "--quiet", ...given, ...defaults, "--", ...command);
 }
 
-export async function searchToy(options: string, flags: string[] = [], ...paths: string[]) {
-  const { code, out, err } = await testToy(`--json ${options}`, flags, ...paths);
+export const testToy = (options: string, flags: string[] = [], ...paths: string[]) =>
+  testAdapter(options, toyCommand(...flags), ...paths);
+
+export const searchToy = (options: string, flags: string[] = [], ...paths: string[]) =>
+  searchWithAdapter(options, toyCommand(...flags), ...paths);
+
+export async function searchWithAdapter(options: string, command: string[], ...paths: string[]) {
+  const { code, out, err } = await testAdapter(`--json ${options}`, command, ...paths);
   if (code === 2) throw new Error(err);
   return { code, ...(JSON.parse(out) as TestReport) };
 }
 
 /** Joins the lines of a screen, so that a test does not depend on where they are wrapped. */
 export const unwrap = (screen: string): string => screen.replaceAll(/\s+/g, " ");
+
+export const isRunning = (pid: number): boolean =>
+  attempt(() => process.kill(pid, 0))[0] === null &&
+  !attempt(() => readFileSync(`/proc/${pid}/stat`, "utf8"))[1]?.includes(") Z ");
