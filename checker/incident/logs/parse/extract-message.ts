@@ -8,7 +8,7 @@
  * words. The wrappers are kept, because they tell when and where the line was logged (see origin.ts).
  */
 
-import { isPlainObject, uniqBy } from "es-toolkit";
+import { isPlainObject, omit, uniqBy } from "es-toolkit";
 
 import { parseRaftLine, type ParsedRaftLine } from "#traces/format/raft-lines.ts";
 import { toPlainText } from "#traces/files/rows.ts";
@@ -40,10 +40,8 @@ interface UnknownRaftMessage {
   readonly kind: "unknownRaft";
 }
 
-/** A message of the server that is cut, or lacks the fields that say what it is about. */
-interface PartialMessage {
-  readonly kind: "partial";
-}
+/** A message of the server that is cut, or is "bare": whole, but without the fields that say what it is about. */
+type PartialMessage = { readonly kind: "partial" } | { readonly kind: "bare" };
 
 export interface ServerMessage {
   readonly kind: "server";
@@ -132,9 +130,15 @@ const jsonRemains = /"(?:msg|message|MESSAGE|log|level)"+\s*:\s*"|\t\{"|[\w\]).]
 
 /**
  * The keys that usually hold the message. A log store's copy of the whole line comes first, since it may have
- * extracted `msg` without the other fields. If an object has none of these, all its values are searched.
+ * extracted `msg` without the other fields. If an object has no text under these, its other values are searched.
  */
-const messageKeys = ["_raw", "Line", "msg", "message", "MESSAGE", "log", "@message", "textPayload"];
+const messageKeys = [
+  ...["_source", "_raw", "Line", "line"],
+  ...["msg", "message", "MESSAGE", "log", "@message", "textPayload"],
+];
+
+/** Elasticsearch repeats parts of a message there, with markup in them. */
+const keyOfExcerpts = "highlight";
 
 function searchValue(value: unknown, wrappers: LogMessageWrappers, depth: number): Messages {
   if (typeof value === "string") {
@@ -143,16 +147,21 @@ function searchValue(value: unknown, wrappers: LogMessageWrappers, depth: number
   }
   if (typeof value !== "object" || value === null || depth > maxDepth) return [];
 
-  const fields = value as StructuredLogFields;
-  const key = messageKeys.find((name) => typeof fields[name] === "string");
   if (Array.isArray(value))
     return value.flatMap((child) => searchValue(child, wrappers, depth + 1));
 
+  const fields = value as StructuredLogFields;
   const inner = [...wrappers, fields];
-  if (key !== undefined)
-    return searchValue(fields[key], [...inner, ...listDetachedFields(fields)], depth + 1);
+  const keys = messageKeys.filter((key) => key in fields);
+  for (const key of keys) {
+    const found = searchValue(fields[key], [...inner, ...listDetachedFields(fields)], depth + 1);
+    if (found.length > 0) return found;
+  }
+  if (keys.some((key) => typeof fields[key] === "string")) return [];
+
   // An export can have one message under several keys.
-  const found = Object.values(fields).map((child) => searchValue(child, inner, depth + 1));
+  const others = Object.values(omit(fields, [...keys, keyOfExcerpts]));
+  const found = others.map((child) => searchValue(child, inner, depth + 1));
   return uniqBy(found, (messages) => messages.map(identifyMessage).join()).flat();
 }
 
@@ -254,7 +263,7 @@ function findServerMessage(
     const text = line.slice(offset, offset + maxMessageLength).trimEnd();
     const events = parseEtcdServerEvents(text, fields, isFatal);
     const [event] = events;
-    if (event === undefined && reportsLostPeer(text)) return { kind: "partial" };
+    if (event === undefined && reportsLostPeer(text)) return { kind: "bare" };
     if (event === undefined || (fields === null && isExitOfOtherProgram(line, event))) continue;
     return { kind: "server", wrappers: [...outer, line.slice(0, offset)], text, events };
   }

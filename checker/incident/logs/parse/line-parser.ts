@@ -37,7 +37,8 @@ const maxWarnings = 3;
 
 export class LineParser implements LossSink {
   readonly file: FilePath;
-  readonly partialLines = new PartialLines();
+  readonly partialLines = new PartialLines("that could be read only in part");
+  readonly bareLines = new PartialLines("without the field that names the peer");
   readonly warnings: string[] = [];
   readonly #records: RecordBuffer;
   readonly #problems = new Map<string, LoggedProblem>();
@@ -120,6 +121,8 @@ export class LineParser implements LossSink {
         if (threat !== null) this.#addProblem(threat, { kind: "warning", location, text: quote });
       } else if (message.kind === "partial") {
         this.partialLines.add(line);
+      } else if (message.kind === "bare") {
+        this.bareLines.add(line);
       } else if (message.kind === "unknownRaft") {
         this.partialLines.add(line);
         this.#counts.unknownCount += 1;

@@ -8,7 +8,9 @@ import { attempt, attemptAsync, compact, sortBy } from "es-toolkit";
 import { readRows, type Row } from "#traces/files/rows.ts";
 import type { StreamedLogFile } from "#traces/files/sources.ts";
 import { NotALogError, NotTextError } from "#traces/files/text.ts";
+import { toPlainLine } from "#traces/util/escape.ts";
 import { describeSystemError, formatWithThousandsSeparators } from "#traces/util/format.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
 import { LineParser } from "./line-parser.ts";
 import type { RecordLimit } from "./record-limit.ts";
 import type { LogRecord, ParsedLogFile, ReadFailure } from "./record.ts";
@@ -19,7 +21,7 @@ import { Unwrapper } from "./unwrap/unwrap.ts";
  * Parses files, and keeps as many records as the limit allows. A file that cannot be read to
  * its end keeps the records before that point.
  *
- * @throws UsageError if an export has lost the order of its lines.
+ * @throws UsageError if an export lacks pages, or has lost the order of its lines.
  */
 export async function parseLogFiles(
   files: readonly StreamedLogFile[],
@@ -38,7 +40,7 @@ export async function parseLogFiles(
 interface FileReading {
   readonly parser: LineParser;
   readonly rows: number;
-  readonly hasStreams: boolean;
+  readonly unwrapper: Unwrapper;
   readonly readFailure: ReadFailure | null;
 }
 
@@ -70,7 +72,7 @@ async function readFile(
       ? "the time limit was reached"
       : (readError ?? finishError);
   const readFailure = error === null ? null : toReadFailure(error);
-  return { parser, rows, hasStreams: unwrapper.hasStreams, readFailure };
+  return { parser, rows, unwrapper, readFailure };
 }
 
 /** Our JSON documents state their format within this many rows, and Jepsen names its logger. */
@@ -95,13 +97,17 @@ function toReadFailure(error: unknown): ReadFailure {
 }
 
 function finishFile(reading: FileReading, { maxRecords }: RecordLimit): ParsedLogFile {
-  const { parser, rows, hasStreams, readFailure } = reading;
+  const { parser, rows, unwrapper, readFailure } = reading;
   const { records, showsEtcd, droppedLines, statistics } = parser.finish();
+  const missing = unwrapper.pages.describeMissingEntries();
+  if (showsEtcd && missing !== null)
+    throw new UsageError(`${toPlainLine(parser.file)}: ${missing}.`);
 
   const warnings = compact([
     readFailure && `reading stopped before the end of the file (${readFailure.reason})`,
     ...parser.warnings,
     parser.partialLines.describe(),
+    parser.bareLines.describe(),
     droppedLines > 0 && describeDroppedLines(droppedLines, maxRecords),
   ]);
   const report = {
@@ -112,7 +118,7 @@ function finishFile(reading: FileReading, { maxRecords }: RecordLimit): ParsedLo
     warnings,
     ...statistics,
   };
-  const ordered = orderTiedLines(hasStreams ? mergeStreams(records) : records);
+  const ordered = orderTiedLines(unwrapper.hasStreams ? mergeStreams(records) : records);
   return { records: ordered, report, showsEtcd, readFailure };
 }
 

@@ -10,6 +10,9 @@ export class PartialLines {
   #first = Infinity;
   #last = 0;
 
+  /** @param defect - Completes "left out 3 lines …". */
+  constructor(private readonly defect: string) {}
+
   add(row: number): void {
     this.#count += 1;
     this.#first = Math.min(this.#first, row);
@@ -27,6 +30,6 @@ export class PartialLines {
     if (this.#count === 0) return null;
     const lines = formatCountWithNoun(this.#count, "line");
     const where = this.#count === 1 ? `line ${this.#first}` : `the first is line ${this.#first}`;
-    return `left out ${lines} that could be read only in part (${where})`;
+    return `left out ${lines} ${this.defect} (${where})`;
   }
 }

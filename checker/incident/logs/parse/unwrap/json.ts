@@ -16,11 +16,16 @@ import { attempt, isPlainObject } from "es-toolkit";
 
 import type { Row } from "#traces/files/rows.ts";
 import { formatMib, inputLimits } from "#traces/util/input-limits.ts";
+import type { Pages } from "./pages.ts";
 import { toJsonLine, type Fragment, type LineSink, type LossSink } from "./sink.ts";
 
 /** Matches a bracket alone, the start of an array of entries, or that of an object with such an array. */
 const documentStart =
-  /^\s{0,200}(?:[[{]\s*$|\[\s*(?:\{\s*(?:"|$)|\[\s*[{"]|"[^"]{30})|\{\s*"(?!level|log)[^[]{0,500}":\s*\[\s*(?:[{[]|$))/;
+  /^\s{0,200}(?:[[{]\s*$|\[\s*(?:\{\s*(?:"|$)|\[\s*[{"]|"[^"]{30})|\{\s*"(?!level|log")[^[]{0,5000}":\s*\[\s*(?:[{[\]]|$))/;
+
+/** No entry is beyond the limit on lines, so such a row can only be a whole document. */
+const beginsDocument = ({ text, end }: Row): boolean =>
+  documentStart.test(text) || (end === "limit" && text.startsWith('{"'));
 
 /** Passes on the rows outside of such JSON as they are. */
 export class JsonReader implements LineSink {
@@ -34,12 +39,13 @@ export class JsonReader implements LineSink {
   constructor(
     private readonly sink: LineSink,
     private readonly losses: LossSink,
+    private readonly pages: Pages,
   ) {}
 
   add(row: Row): void {
     if (row.number === this.#lostRow) return;
-    if (this.#document === null && documentStart.test(row.text))
-      this.#document = new JsonDocument(this.sink);
+    if (this.#document === null && beginsDocument(row))
+      this.#document = new JsonDocument(this.sink, this.pages);
 
     const document = this.#document;
     if (document === null) {
@@ -96,8 +102,12 @@ class JsonDocument {
   /** The text since the latest entry, up to the row that is being read. */
   #pending = "";
   #isInEntry = false;
+  #entriesInPage = 0;
 
-  constructor(private readonly sink: LineSink) {
+  constructor(
+    private readonly sink: LineSink,
+    private readonly pages: Pages,
+  ) {
     this.#parser.onToken = ({ token }) => {
       if (token === TokenType.LEFT_BRACE || token === TokenType.LEFT_BRACKET) this.#open();
     };
@@ -150,15 +160,24 @@ class JsonDocument {
 
     // The strings in an inner array, such as a command's arguments, belong to the entry around them.
     const isLine = typeof value === "string" && stack.length === 1;
-    const isElement = Array.isArray(parent) && (isCollection || isLine) && !isNamedValue(value);
+    const isElement = isList(parent) && (isCollection || isLine) && !isNamedValue(value);
     const owner: unknown = stack.at(-1)?.value;
     if (stack.length > 0 && (!isElement || hasField(owner, "msg"))) return;
     if (Array.isArray(parent)) parent.pop();
 
-    this.sink.add(toJsonLine(this.#toObject(value, owner), number));
+    if (stack.length > 0) this.#entriesInPage += 1;
+    else this.#endPage(value);
+
+    // A stream's labels can repeat the fields of its entries, which have been passed on by now.
+    if (!isStream(value)) this.sink.add(toJsonLine(this.#toObject(value, owner), number));
     this.lastEntryRow = this.#rowNumber;
     this.#pending = "";
     this.#isInEntry = false;
+  }
+
+  #endPage(envelope: unknown): void {
+    this.pages.add(envelope, this.#entriesInPage);
+    this.#entriesInPage = 0;
   }
 
   #toObject(entry: unknown, owner: unknown): object {
@@ -168,12 +187,19 @@ class JsonDocument {
       return Object.fromEntries(entry.map(({ field, value }) => [field, value]));
     if (!hasField(owner, "stream")) return { entry };
 
-    // Loki has the pod beside a stream's entries: `{"stream": {"pod": …}, "values": [[time, line], …]}`.
     this.hasStreams = true;
-    const [time, line] = entry as unknown[];
-    return { labels: owner.stream, time, line };
+    const [time, line, metadata] = entry as unknown[];
+    return { labels: owner.stream, metadata, time, line };
   }
 }
+
+/** Loki has the pod beside a stream's entries: `{"stream": {"pod": …}, "values": [[time, line, metadata], …]}`. */
+const isStream = (value: unknown): boolean =>
+  hasField(value, "stream") && hasField(value, "values");
+
+/** A list loses each entry as it is read. An array that has kept a string is itself an entry, such as a table's row. */
+const isList = (value: unknown): value is unknown[] =>
+  Array.isArray(value) && (value.length === 1 || typeof value[0] !== "string");
 
 /** CloudWatch Logs Insights gives an entry as a list: `[{"field": "@message", "value": …}, …]`. */
 const isNamedValue = (value: unknown): value is { field: string; value: unknown } =>

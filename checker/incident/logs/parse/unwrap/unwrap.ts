@@ -9,6 +9,7 @@
 import type { Row } from "#traces/files/rows.ts";
 import { detectTable, isResavedTable, restoreResavedRow, TableReader } from "./csv.ts";
 import { JsonReader } from "./json.ts";
+import { Pages } from "./pages.ts";
 import { PartialRecordJoiner } from "./partial-records.ts";
 import { ScreenRowJoiner } from "./screen-rows.ts";
 import type { Line, LineSink, LossSink } from "./sink.ts";
@@ -18,6 +19,7 @@ const sampleRows = 50;
 const maxSampleRowLength = 100_000;
 
 export class Unwrapper implements LineSink {
+  readonly pages = new Pages();
   readonly #next: LineSink;
   /** The rows that are held back until the reader is chosen. */
   readonly #sample: Row[] = [];
@@ -28,7 +30,8 @@ export class Unwrapper implements LineSink {
     onLine: (line: Line) => void,
     private readonly losses: LossSink,
   ) {
-    this.#next = new PartialRecordJoiner(new ScreenRowJoiner(onLine, losses), losses);
+    const passOn = (line: Line) => onLine(decodeJournalBytes(line));
+    this.#next = new PartialRecordJoiner(new ScreenRowJoiner(passOn, losses), losses);
   }
 
   /** Whether the lines were grouped by their labels, and are in order only within each group. */
@@ -56,7 +59,7 @@ export class Unwrapper implements LineSink {
     const layout = detectTable(rows.map(({ text }) => text));
     const reader =
       layout === null
-        ? new JsonReader(this.#next, this.losses)
+        ? new JsonReader(this.#next, this.losses, this.pages)
         : new TableReader(layout, this.#next, this.losses);
     this.#reader = reader;
     for (const row of rows) reader.add(row);
@@ -66,4 +69,12 @@ export class Unwrapper implements LineSink {
   #restore(row: Row): Row {
     return this.#isResaved ? { ...row, text: restoreResavedRow(row.text) } : row;
   }
+}
+
+/** `journalctl -o json` prints a message as an array of bytes if it has a control character, such as a color's. */
+function decodeJournalBytes(line: Line): Line {
+  const [field, bytes] = /"MESSAGE" ?: ?\[([\d, ]+)\]/.exec(line.text) ?? [];
+  if (field === undefined) return line;
+  const message = Buffer.from(bytes!.split(",").map(Number)).toString();
+  return { ...line, text: line.text.replace(field, () => `"MESSAGE":${JSON.stringify(message)}`) };
 }

@@ -110,11 +110,84 @@ const forms: Record<string, (entries: readonly Entry[]) => string> = {
         { field: "@logStream", value: host },
       ]),
     }),
+  "Elasticsearch's hits with their highlights": (entries) =>
+    JSON.stringify({
+      hits: entries.map(({ host, line }) => ({
+        _source: { message: line, host },
+        highlight: { message: [line.replace("became", "<em>became</em>")] },
+      })),
+    }),
+  "Grafana's JSON, which has the extracted fields too": (entries) =>
+    JSON.stringify(
+      entries.map(({ host, line, fields: { msg } }) => ({ fields: { pod: host, msg }, line })),
+    ),
+  "Loki, with the extracted fields as labels": (entries) =>
+    toLokiAnswer(
+      entries.toReversed().map(({ host, line, fields: { msg, ts } }, i) => ({
+        stream: { pod: host, msg, ts },
+        values: [[`${1772614800000 - i}000000`, line]],
+      })),
+    ),
+  "Loki, with the pod and the fields beside each line": (entries) =>
+    toLokiAnswer([
+      {
+        stream: { job: "etcd" },
+        values: entries.map(({ host, line, fields: { msg } }, i) => [
+          `${1772614800000 + i}000000`,
+          line,
+          { structuredMetadata: { pod: host }, parsed: { msg } },
+        ]),
+      },
+    ]),
+  "Splunk's results in one row beyond the limit on lines": (entries) =>
+    JSON.stringify({
+      messages: [],
+      results: [
+        ...Array.from({ length: 5 }, () => ({ _raw: "x ".repeat(2 ** 19) })),
+        ...entries.map(({ host, line }) => ({ _raw: line, host })),
+      ],
+    }),
+  "the journal's JSON with messages as bytes": (entries) =>
+    toText(
+      entries.map(({ host, line }) =>
+        JSON.stringify({ _HOSTNAME: host, MESSAGE: [...Buffer.from(`${line}\r`)] }),
+      ),
+    ),
 };
+
+const toLokiAnswer = (result: object[]) => JSON.stringify({ data: { result } });
 
 test.for(Object.entries(forms))("reads each member's lines from %s", async ([, save]) => {
   for (const entries of [listEntries(3), listEntries(6)])
     expect(summarize(await read(save(entries)))).toEqual(await summarizeOriginals(entries));
+});
+
+/** Each wraps some of 18 entries, and says whether more follow. */
+const pagers: Record<string, (hits: object[], isLast: boolean) => object> = {
+  CloudWatch: (events, isLast) => ({ events, nextToken: isLast ? undefined : "Bxkq" }),
+  "Google Cloud": (entries, isLast) => ({ nextPageToken: isLast ? "" : "x".repeat(900), entries }),
+  Datadog: (data, isLast) => ({ data, meta: isLast ? {} : { page: { after: "eyJh" } } }),
+  Elasticsearch: (hits) => ({ hits: { total: { value: 18, relation: "eq" }, hits } }),
+  "Logs Insights": (results) => ({ results, statistics: { recordsMatched: 18 } }),
+};
+
+const hits = listEntries(3).map(({ host, line }) => ({ host, message: line }));
+
+test.for(Object.entries(pagers))("needs every page of %s", async ([, toPage]) => {
+  for (const indent of [0, 2]) {
+    const pages = [toPage(hits.slice(0, 9), false), toPage(hits.slice(9), false), toPage([], true)];
+    const texts = pages.map((page) => JSON.stringify(page, null, indent));
+    await expect(read(texts[0]!)).rejects.toThrow("this is one page of a longer answer");
+    expect(summarize(await read(toText(texts)))).toEqual(await summarizeOriginals(listEntries(3)));
+  }
+});
+
+test.for([
+  [{ timed_out: true, hits }, '"timed_out"'],
+  [{ results: hits, status: "Running" }, '"status"'],
+  [{ hits: { total: { value: 18, relation: "gte" }, hits } }, "more entries than the 18 here"],
+] as const)("refuses an answer that the store calls incomplete (%#)", async ([answer, cause]) => {
+  await expect(read(JSON.stringify(answer))).rejects.toThrow(cause);
 });
 
 /** Swaps the last two lines of each of a's campaigns. */

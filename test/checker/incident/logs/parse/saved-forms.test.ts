@@ -197,7 +197,7 @@ test.for([
   const whole = toText(zap.slice(0, -1));
   const { members, warnings } = summarize(await read(whole + ending));
   expect(members).toEqual(summarize(await read(whole)).members);
-  expect(warnings).toEqual(["left out 1 line that could be read only in part (line 7)"]);
+  expect(warnings).toEqual([expect.stringMatching(/^left out 1 line .* \(line 7\)$/)]);
 });
 
 test.for([
