@@ -51,6 +51,7 @@ export async function compareRemedies(incident: Incident, execute: Executor): Pr
     fixes: report.fixes,
     hasPreVote: hasPreVoteEverywhere(analysis.logs),
     isCauseUnknown: isCauseUnknown(analysis.outage!, analysis.logs),
+    outageLength: length?.text,
   });
   return { ...incident, remedies, report: { ...report, remedies: table } };
 }

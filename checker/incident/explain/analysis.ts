@@ -10,6 +10,7 @@
  */
 
 import type { LogHistory } from "#checker/incident/logs/history/history.ts";
+import { listFilteredMembers } from "#checker/incident/logs/history/missing-lines.ts";
 import { resolveTimers, type TimerOptions } from "#checker/incident/logs/history/timers.ts";
 import { formatCountWithNoun } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
@@ -28,6 +29,8 @@ export interface AnalysisOptions extends TimerOptions {
 
 export interface Analysis {
   readonly logs: Logs;
+  /** Whether a filter such as grep has removed lines. Nothing is then concluded from a line's absence. */
+  readonly isFiltered: boolean;
   readonly outages: readonly ExplainedOutage[];
   /** The chosen outage, or null if there is none. */
   readonly outage: ExplainedOutage | null;
@@ -42,7 +45,9 @@ export interface Analysis {
 /** @throws UsageError if the selected outage does not exist, or an option contradicts the logs. */
 export function analyzeLogs(history: LogHistory, options: AnalysisOptions = {}): Analysis {
   const logs = prepareLogs(history, options);
-  const outages = findOutages(logs);
+  // An outage is the absence of lines that name a leader, and a filter may have removed just those.
+  const isFiltered = listFilteredMembers(history.members).length > 0;
+  const outages = isFiltered ? [] : findOutages(logs);
   const outage = selectOutage(outages, options.outage, logs);
 
   const settings = resolveSettings(outage?.last.timeMs ?? Infinity, logs);
@@ -50,10 +55,10 @@ export function analyzeLogs(history: LogHistory, options: AnalysisOptions = {}):
   const differences = outage === null ? [] : findDifferences(outage.cause, outage, settings);
 
   // A higher term does no harm where there is no leader to depose.
-  const mayHaveLeader = history.reset === null && !outages.some(leavesNoLeader);
+  const mayHaveLeader = history.reset === null && !isFiltered && !outages.some(leavesNoLeader);
   const pending = mayHaveLeader ? findPendingDisruptions(logs) : [];
   const longerStalls = outage === null ? [] : findLongerStalls(outage, outages, logs);
-  return { logs, outages, outage, settings, differences, pending, longerStalls };
+  return { logs, isFiltered, outages, outage, settings, differences, pending, longerStalls };
 }
 
 const leavesNoLeader = ({ isOngoing, isClusterWide, cause }: ExplainedOutage): boolean =>

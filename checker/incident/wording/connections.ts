@@ -3,10 +3,10 @@
  *
  *     a closed or refused connections from b and c at 10:41:07.
  *     a and b lost contact with c and d between 10:41:07 and 10:41:09.
- *     d could not reach a at 10:41:30.
+ *     d could not reach a at 10:41:30. The error was "no route to host".
  */
 
-import { uniq } from "es-toolkit";
+import { uniq, uniqBy } from "es-toolkit";
 
 import {
   findLastByTime,
@@ -17,6 +17,7 @@ import {
 } from "#checker/incident/explain/facts.ts";
 import type { Logs } from "#checker/incident/explain/logs.ts";
 import type { Statement } from "#checker/incident/schema.ts";
+import { shortenMessage } from "#checker/incident/logs/parse/server-warnings.ts";
 import { memoizeByObject } from "#model/memoize.ts";
 import { formatList } from "#traces/util/format.ts";
 import { citeFacts, formatAtTimes, formatMembers } from "./statement.ts";
@@ -44,14 +45,18 @@ const listStartsAndExits = memoizeByObject(({ facts }: Logs) =>
   ),
 );
 
-/** A sentence names several reporters and peers only if each of them has reported that of each. */
-export function describeReports(reports: readonly Report[]): Statement[] {
+/**
+ * A sentence names several reporters and peers only if each of them has reported that of each.
+ *
+ * @param repeated - The same reports with their repetitions. The first of a loss often has no error to quote.
+ */
+export function describeReports(reports: readonly Report[], repeated = reports): Statement[] {
   const byPeer = Map.groupBy(reports, (report) => `${classifyReport(report)} ${report.peer}`);
   const alike = Map.groupBy(
     [...byPeer.values()],
     (own) => `${classifyReport(own[0]!)} ${formatMembers(own)}`,
   );
-  return [...alike.values()].map((groups) => describeAlike(groups.flat()));
+  return [...alike.values()].map((groups) => describeAlike(groups.flat(), repeated));
 }
 
 function classifyReport({ isClosedByPeer, wasOutOfContact }: Report) {
@@ -59,13 +64,42 @@ function classifyReport({ isClosedByPeer, wasOutOfContact }: Report) {
   return wasOutOfContact ? "unreached" : "lost";
 }
 
-function describeAlike(reports: readonly Report[]): Statement {
+function describeAlike(reports: readonly Report[], repeated: readonly Report[]): Statement {
   const reporters = formatMembers(reports);
-  const peers = formatList(uniq(reports.map(({ peer }) => peer)).sort());
+  const peers = formatPeers(reports);
   const clauses = {
     closed: `${peers} closed or refused connections from ${reporters}`,
     unreached: `${reporters} could not reach ${peers}`,
     lost: `${reporters} lost contact with ${peers}`,
   };
-  return citeFacts(`${clauses[classifyReport(reports[0]!)]}${formatAtTimes(reports)}.`, reports);
+  const text = `${clauses[classifyReport(reports[0]!)]}${formatAtTimes(reports)}.`;
+
+  const failures = reports.flatMap((report) => findError(report, repeated) ?? []);
+  return citeFacts(text + quoteErrors(failures, peers), uniq([...reports, ...failures]));
 }
+
+/** Returns a sentence with a space before it, or nothing. It names its peers unless they are all `peers`. */
+function quoteErrors(failures: readonly Report[], peers: string): string {
+  // An error can name the time at which it occurred.
+  const distinct = uniqBy(failures, ({ error }) => error!.replaceAll(/\d+/g, ""));
+  const quotes = distinct.map(({ error }) => `"${shortenMessage(error!)}"`);
+  if (quotes.length === 0) return "";
+  const whose = formatPeers(failures) === peers ? "" : ` for ${formatPeers(failures)}`;
+  if (quotes.length === 1) return ` The error${whose} was ${quotes[0]}.`;
+  return ` The errors${whose} were ${formatList(quotes)}.`;
+}
+
+/** Finds the first error on a report's link. That the peer closed it needs no quote. */
+function findError(report: Report, repeated: readonly Report[]): Report | undefined {
+  if (report.isClosedByPeer) return undefined;
+  return repeated.find(
+    ({ member, peer, timeMs, error }) =>
+      member === report.member &&
+      peer === report.peer &&
+      timeMs >= report.timeMs &&
+      error !== undefined,
+  );
+}
+
+const formatPeers = (reports: readonly Report[]): string =>
+  formatList(uniq(reports.map(({ peer }) => peer)).sort());

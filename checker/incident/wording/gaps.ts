@@ -15,6 +15,7 @@ import type {
   LogHistory,
   MemberHistory,
   RaftLogLine,
+  ServerLogEvent,
 } from "#checker/incident/logs/history/history.ts";
 import {
   findUnloggedMessage,
@@ -26,6 +27,17 @@ import { formatList } from "#traces/util/format.ts";
 import { citeFacts, citeLines, formatMembers } from "./statement.ts";
 import { readAddedMember } from "./unexplained.ts";
 
+/** The server's events that can begin, prolong or explain an outage. */
+const troubleKinds: readonly ServerLogEvent["kind"][] = [
+  "stopping",
+  "panic",
+  "exitReport",
+  "stalled",
+  "peerInactive",
+  "streamLost",
+  "peerUnhealthy",
+];
+
 /** Lists the files, and the parts of files, that were not read. What the other lines show still holds. */
 export function listUnreadInput({ sources, skipped, unattributed }: LogHistory): Statement[] {
   const texts = [
@@ -33,13 +45,12 @@ export function listUnreadInput({ sources, skipped, unattributed }: LogHistory):
     ...sources.flatMap(({ file, warnings }) => warnings.map((warning) => `${file}: ${warning}.`)),
   ];
   const gaps = texts.map((text) => citeLines(text, []));
-  const stop = unattributed.find(({ event }) => event.kind === "stopping");
-  if (stop !== undefined)
-    gaps.push(
-      citeLines("This file has several member IDs, so it is unknown which member was stopped.", [
-        stop,
-      ]),
-    );
+  const anonymous = unattributed.find(({ event }) => troubleKinds.includes(event.kind));
+  if (anonymous !== undefined) {
+    const text =
+      "This file mixes members without labels, so lines like this one, which state no ID, cannot be told apart. They may show another cause, or a longer outage.";
+    gaps.push(citeLines(text, [anonymous]));
+  }
   return gaps;
 }
 

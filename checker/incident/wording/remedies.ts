@@ -22,6 +22,8 @@ export function describeRemedies(
     readonly fixes: readonly string[];
     readonly hasPreVote: boolean;
     readonly isCauseUnknown?: boolean;
+    /** Such as "13 s". */
+    readonly outageLength?: string | undefined;
   },
 ): RemedyTable {
   const asItWas = remedies[0]!;
@@ -34,7 +36,7 @@ export function describeRemedies(
   return {
     rows: remedies.map(toRow),
     safety: safety.verdict,
-    chance: describeChance(asItWas),
+    chance: describeChance(asItWas, cluster.outageLength),
     warning: timersHelp && !cluster.hasPreVote ? warningAboutTimers : null,
     fix: advice && advice.fixes.join(" "),
     steps: advice?.steps ?? [],
@@ -47,7 +49,8 @@ export function describeRemedies(
       "Messages are instant, and there are no new faults or writes.",
       latencyMs !== undefined &&
         `Outage times come from a simulation with ${latencyMs} ms latency.`,
-      remedies.some(({ id }) => id === "prevention") && "The last row cuts off one follower.",
+      remedies.some(({ id }) => id === "prevention") &&
+        "The last row begins with a healthy cluster, which one follower leaves and rejoins.",
     ]),
   };
 }
@@ -121,10 +124,16 @@ function explainUnknownRows(remedies: readonly CheckedRemedy[]): string[] {
   return reasons.slice(0, 1).map((reason) => `Some results are unknown: ${reason}.`);
 }
 
-function describeChance({ recovery }: CheckedRemedy): string | null {
+/** Says how the real outage compares with the simulated ones, since the table's figures can be far below it. */
+function describeChance({ recovery }: CheckedRemedy, length: string | undefined): string | null {
   const tail = recovery?.atLeast[0];
-  if (tail === undefined) return null;
-  return `The simulated chance of so long an outage was ${formatChance(tail.chance)}.`;
+  if (tail === undefined || length === undefined) return null;
+  const chance = `the chance of ${length} or more is ${formatChance(tail.chance)}`;
+  if (tail.chance.value === 0)
+    return `The simulation may lack something that prolonged this outage: in the first row, ${chance}.`;
+  if (tail.ms > (recovery!.p99Ms?.value ?? Infinity))
+    return `This outage was a rare one, but fits the first row: ${chance}.`;
+  return `In the first row, ${chance}.`;
 }
 
 /** A change counts as helpful if it cuts the mean outage to at most this fraction. */

@@ -4,10 +4,10 @@
  * must not hide them.
  */
 
-import { intersection, minBy, uniqBy } from "es-toolkit";
+import { intersection, minBy, uniq, uniqBy } from "es-toolkit";
 
 import type { Analysis } from "#checker/incident/explain/analysis.ts";
-import type { PendingDisruption } from "#checker/incident/explain/disruption.ts";
+import { countMissedTerms, type PendingDisruption } from "#checker/incident/explain/disruption.ts";
 import {
   selectFacts,
   selectWorstStall,
@@ -146,7 +146,12 @@ function describeLosses(losses: readonly Loss[]): Statement[] {
     if (group?.every(({ endMs }) => loss.reports[0].timeMs < endMs)) group.push(loss);
     else groups.push([loss]);
   }
-  return groups.flatMap((group) => describeReports(group.map(({ reports }) => reports[0])));
+  return groups.flatMap((group) =>
+    describeReports(
+      group.map(({ reports }) => reports[0]),
+      group.flatMap(({ reports }) => reports),
+    ),
+  );
 }
 
 /** Quotes the longest stall, and the last report about each peer, among the lines of unknown writers. */
@@ -180,6 +185,11 @@ function quoteLine(what: string, line: UnattributedLine): Statement {
 }
 
 function describePendingDisruption({ member, evidence }: PendingDisruption): Statement {
-  const text = `${member} runs without PreVote, and has raised its term at least ${formatTimesOccurred(evidence.length)} without finding a leader. If the others have one, ${member} can depose it when they are in contact again. PreVote prevents that only for the next time.`;
-  return citeFacts(text, [evidence[0]!, evidence.at(-1)!]);
+  const last = evidence.at(-1)!;
+  const rise =
+    countMissedTerms(last) > evidence.length
+      ? `has reached term ${last.term}, although its last entry is of term ${last.logTerm}`
+      : `has raised its term at least ${formatTimesOccurred(evidence.length)} without finding a leader`;
+  const text = `${member} runs without PreVote, and ${rise}. If the others have a leader, ${member} can depose it when they are in contact again. PreVote prevents that only for the next time.`;
+  return citeFacts(text, uniq([evidence[0]!, last]));
 }

@@ -30,20 +30,6 @@ export const acceptedFailures: readonly AcceptedFailure[] = [
     reason: `The leader is paused during an fdatasync. etcd then logs a slow fdatasync itself, and no
       line tells that from a slow disk.`,
   },
-  {
-    law: "members",
-    recording: "readd-3.4",
-    inputs: "grep-word.0",
-    reason: `A member is removed, and added again under a new ID. grep has dropped both changes, so the lines
-      name four IDs. The answer calls the number of voters a guess, and asks for whole logs.`,
-  },
-  {
-    law: "statements",
-    recording: "11069-etcd-3.4.16",
-    inputs: "grep-word.2",
-    reason: `The log of the first leader is missing, and grep has removed the lines in which the others
-      name it. So the first election seems to last until the second. The answer asks for whole logs.`,
-  },
 ];
 
 export const listInputs = ({ inputs }: AcceptedFailure): string[] => inputs.split(/,\s+/);

@@ -183,6 +183,8 @@ export type ServerLogEvent =
       readonly kind: "peerInactive" | "streamLost" | "peerUnhealthy";
       readonly peer: string;
       readonly isClosedByPeer: boolean;
+      /** Such as "no route to host", without the addresses that precede it. */
+      readonly error?: string | undefined;
     }
   /** The line lists one or more members. */
   | { readonly kind: "memberMap"; readonly entries: readonly MemberListEntry[] }

@@ -19,13 +19,24 @@ type LineKind = ParsedRaftLine["kind"];
 
 const kindsByTopic = {
   votes: ["sentVoteRequest", "receivedVote"],
+  receipts: ["receivedVote"],
   roles: ["becameFollower", "becameCandidate", "becamePreCandidate"],
+  campaigns: ["becameCandidate", "becamePreCandidate"],
+  stepDowns: ["becameFollower"],
+  wins: ["becameLeader", "electedLeader"],
+  leaders: ["electedLeader", "changedLeader"],
   tallies: ["tally"],
   higherTerms: ["higherTerm", "quorumNotActive", "newRaft"],
 } as const satisfies Record<string, readonly LineKind[]>;
 
 /** A group of Raft's lines that a filter can remove. */
 type LineTopic = keyof typeof kindsByTopic;
+
+interface Writer {
+  /** How many voters it has ever asked, itself included, or 0 if that is unknown. */
+  readonly voters: number;
+  readonly isServer: boolean;
+}
 
 /**
  * Returns the topics of which Raft prints a line shortly before and shortly after this one. Some lines
@@ -34,16 +45,23 @@ type LineTopic = keyof typeof kindsByTopic;
 function listCompanions(
   { kind, fields }: ParsedRaftLine,
   previous: ParsedRaftLine | undefined,
+  { voters, isServer }: Writer,
 ): { readonly before?: LineTopic; readonly after?: LineTopic } {
   switch (kind) {
     case "startingElection":
+      return { after: "campaigns" };
     case "higherTerm":
-      return { after: "roles" };
+      return { after: "stepDowns" };
     case "becameCandidate":
     case "becamePreCandidate":
       return { after: "votes" };
+    case "tally":
+      return fields.type === "MsgVoteResp" && voters > 0 && 2 * fields.granted > voters
+        ? { after: "wins" }
+        : {};
     case "becameLeader":
-      return { before: "votes" };
+      // A program that uses the library's RawNode lacks the lines of raft.node.
+      return isServer ? { before: "receipts", after: "leaders" } : { before: "receipts" };
     case "lostLeader":
     case "changedLeader":
       return { before: "roles" };
@@ -80,19 +98,37 @@ export const midStepKinds: ReadonlySet<LineKind> = new Set([
 /** Tests whether a log must have had lines of some topic between its first and last, but has none. */
 function lacksTopic(member: MemberHistory): boolean {
   const { raft } = member;
+  const writer = { voters: countVoters(member), isServer: member.server.length > 0 };
   const expected = new Set<LineTopic>();
   for (const [i, { parsed }] of raft.entries()) {
     const previous = raft[i - 1]?.parsed;
-    const { before, after } = listCompanions(parsed, previous);
+    const { before, after } = listCompanions(parsed, previous, writer);
 
     // An excerpt may begin or end in the middle of a step, and cut off a companion.
     const mayBeInFirstStep =
       previous === undefined || (i < maxLinesInStep && midStepKinds.has(previous.kind));
     if (before !== undefined && !mayBeInFirstStep) expected.add(before);
-    if (after !== undefined && i < raft.length - 1) expected.add(after);
+    if (after !== undefined && (i < raft.length - 1 || outlastsLastStep(member)))
+      expected.add(after);
   }
 
   return [...expected].some((topic) => !hasLineOfKind(member, ...kindsByTopic[topic]));
+}
+
+/** Returns 0 unless the log has the beginning of a campaign, and so all of its requests. */
+function countVoters({ raft }: MemberHistory): number {
+  const hasCampaign = raft.some(({ parsed }) => parsed.kind === "becameCandidate");
+  const peers = raft.flatMap(({ parsed }) =>
+    parsed.kind === "sentVoteRequest" ? parsed.fields.to : [],
+  );
+  return hasCampaign && peers.length > 0 ? new Set(peers).size + 1 : 0;
+}
+
+/** A step takes no second. The server's other lines can stand between those of one step, but not that late. */
+function outlastsLastStep({ raft, server }: MemberHistory): boolean {
+  const [step, last] = [raft.at(-1)?.timestamp, server.at(-1)?.timestamp];
+  if (step == null || step.basis !== last?.basis) return false;
+  return last.ms - step.ms > 1000 + step.resolutionMs;
 }
 
 const hasLineOfKind = ({ raft }: MemberHistory, ...kinds: LineKind[]): boolean =>
@@ -101,7 +137,9 @@ const hasLineOfKind = ({ raft }: MemberHistory, ...kinds: LineKind[]): boolean =
 /** Lists the members whose logs a filter has touched. */
 export function listFilteredMembers(members: readonly MemberHistory[]): MemberHistory[] {
   const proven = members.filter(lacksTopic);
-  if (proven.length === 0 && !lackAllRoles(members) && !lackAllVotes(members)) return [];
+  const lackTogether =
+    lackAll("roles", members, countStartsAndCampaigns) || lackAll("votes", members, countCampaigns);
+  if (proven.length === 0 && !lackTogether) return [];
 
   // Too few lines may be left of one log to show the filter that the others went through. Any log with
   // a start or a lost election has "became follower", so one without that line is suspect.
@@ -111,22 +149,23 @@ export function listFilteredMembers(members: readonly MemberHistory[]): MemberHi
 }
 
 /**
- * Tests for a filter that shows only in all logs together. Each start and each campaign has a change of
- * role. One may be lost at the edge of an excerpt, but not all of several.
+ * Tests for a filter that shows only in all logs together. The edge of an excerpt may cut a topic off one
+ * step, but not off all of several.
+ *
+ * @param countSteps - Counts a member's steps that print a line of the topic.
  */
-function lackAllRoles(members: readonly MemberHistory[]): boolean {
-  if (members.some((member) => hasLineOfKind(member, ...kindsByTopic.roles))) return false;
-  return sumBy(members, countStartsAndCampaigns) > 1;
+function lackAll(
+  topic: LineTopic,
+  members: readonly MemberHistory[],
+  countSteps: (member: MemberHistory) => number,
+): boolean {
+  if (members.some((member) => hasLineOfKind(member, ...kindsByTopic[topic]))) return false;
+  return sumBy(members, countSteps) > 1;
 }
 
-/** Each campaign has a vote. One log may end just before it, but not several. */
-function lackAllVotes(members: readonly MemberHistory[]): boolean {
-  if (members.some((member) => hasLineOfKind(member, ...kindsByTopic.votes))) return false;
-  const candidates = members.filter((member) =>
-    hasLineOfKind(member, "becameCandidate", "becamePreCandidate"),
-  );
-  return candidates.length > 1;
-}
+const countCampaigns = ({ raft }: MemberHistory): number =>
+  raft.filter(({ parsed: { kind } }) => kind === "becameCandidate" || kind === "becamePreCandidate")
+    .length;
 
 function countStartsAndCampaigns({ raft, server }: MemberHistory): number {
   const inRaft = raft.filter(

@@ -54,8 +54,22 @@ const peerFailureEvent =
     if (error.includes("permanently removed")) return { kind: "removed", member: null };
     if (peer === undefined) return null;
     const isClosedByPeer = /EOF|connection refused|actively refused/.test(error);
-    return { kind, peer, isClosedByPeer };
+    return { kind, peer, isClosedByPeer, error: readErrorCause(error) };
   };
+
+/** Matches what Go puts before a cause, as in `Get https://…: dial tcp 10.0.0.2:2380: connect: no route to host`. */
+const errorContext =
+  /^.*\b(?:Get|Post|(?:dial|read|write) tcp) \S+: (?:(?:getsockopt|connect|read|write): )?/;
+
+/** The prober prints `<nil>` before its first result, and a member cancels its own streams when it closes them. */
+function readErrorCause(error: string): string | undefined {
+  const inner = /^failed to \w+ \w+ on .*? \((.*)\)$/.exec(error)?.[1] ?? error;
+  const cause = inner.replace(errorContext, "");
+  return ["", "<nil>", "context canceled", "net/http: request canceled"].includes(cause)
+    ? undefined
+    : cause;
+}
+
 const startEvent =
   (mode: "new" | "restart" | "forced" | "began"): EventFactory =>
   ({ cluster }) => ({ kind: "started", mode, clusterId: cluster });

@@ -8,7 +8,11 @@ import { campaign, depose, start, writeLogs, type Step } from "#test/checker/inc
 import { readLogs } from "#checker/incident/logs/parse/read-logs.ts";
 
 const read = (...steps: Step[]) => readLogs(writeLogs(...steps));
-const lead = (term: number) => [`$ became leader at term ${term}`];
+const lead = (term: number) => [
+  `$ received MsgVoteResp from $ at term ${term}`,
+  `$ became leader at term ${term}`,
+  `raft.node: $ elected leader $ at term ${term}`,
+];
 const candidate = (term: number) => `$ became candidate at term ${term}`;
 const request = (logTerm: number, index: number) =>
   `$ [logterm: ${logTerm}, index: ${index}] sent MsgVote request to $b at term 4`;
@@ -29,7 +33,7 @@ test.for<[string, Step[]]>([
   "in an excerpt, the first line about a leader names the one that %s lost",
   async ([, others]) => {
     const history = await read(
-      [1, "c", [candidate(3), "raft.node: $ lost leader $a at term 3"]],
+      [1, "c", [...campaign(1, "c", 3)[2], "raft.node: $ lost leader $a at term 3"]],
       [2, "c", ["raft.node: $ elected leader $b at term 3"]],
       ...others,
     );

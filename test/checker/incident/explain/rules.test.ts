@@ -260,6 +260,31 @@ describe("causes", () => {
     expect(fixes.join()).toMatch(/^Enable PreVote/);
   });
 
+  test("so does one whose only campaign is far ahead of its last entry", async () => {
+    const { warnings } = await explain(campaign(10, "c", 947));
+    expect(warnings[0]!.text).toMatch(
+      /^c runs without PreVote, and has reached term 947, although its last entry is of term 1\./,
+    );
+  });
+
+  test.for([
+    ["dial tcp 192.0.2.2:2380: getsockopt: no route to host", ' The error was "no route to host".'],
+    [
+      "Get https://b:2380/raft/probing: x509: unknown authority",
+      ' The error was "x509: unknown authority".',
+    ],
+    ["<nil>", ""],
+  ])("a lost connection is told with its error: %s", async ([error, quote]) => {
+    const { circumstances } = await explain(
+      ...lonelyCampaigns,
+      [10.5, "c", ["peer $b became inactive"]],
+      [12, "c", [`health check for peer $b could not connect: ${error}`]],
+    );
+    expect(circumstances.map(({ text }) => text)).toContain(
+      `c could not reach b at 10:00:10.${quote}`,
+    );
+  });
+
   test.for<[string, Step[]]>([
     ["the others are silent", []],
     ["it is then stopped", [[14, "c", stop]]],

@@ -94,6 +94,32 @@ test.for(range(5, 11))("joined files without %i lines make no double vote", asyn
   expect(notes.join()).toContain("Give the whole log of every member");
 });
 
+const dropTimes = (logs: Logs): Logs =>
+  logs.map(({ name, text }) => ({ name, text: text.replaceAll(/^.*? etcd: /gm, "") }));
+
+test.for(range(5, 11))("nor do they without times and %i lines", async (count) => {
+  const logs = dropTimes(joinFilesOfC(cutOffStart(writeIncident(), count)));
+  expect((await validate(logs)).verdict).toBe("unknown");
+});
+
+test.for([
+  ["before the restart", 10.01, "unknown"],
+  ["after the second campaign", 22.01, "consistent"],
+] as const)(
+  "c campaigns twice for one term, and a hears of it %s",
+  async ([, seconds, verdict]) => {
+    const logs = writeLogs(
+      ...bootstrap,
+      campaign(10, "c", 3),
+      [20, "c", start(2)],
+      campaign(22, "c", 3),
+      [seconds, "a", hear("MsgVote", "c", 2, 3)],
+    );
+    expect((await validate(logs)).verdict).toBe(verdict);
+    expect((await validate(dropTimes(logs))).verdict).toBe("unknown");
+  },
+);
+
 test("a double vote in joined files is a violation if a peer has answered the first", async () => {
   const logs = writeIncident([10.1, "c", ["$ received MsgVoteResp rejection from $a at term 3"]]);
   const { violations } = await validate(joinFilesOfC(cutOffStart(logs, 7)));

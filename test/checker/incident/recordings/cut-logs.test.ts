@@ -1,12 +1,16 @@
 /** Tests the answers on real logs that were cut as operators cut them, and on their nearest whole ones. */
 
+import { sortBy } from "es-toolkit";
 import { expect, test } from "vitest";
 
 import { validateLogs } from "#checker/incident/invariants/validate.ts";
 import { listCauses } from "#checker/incident/wording/explanation.ts";
 import { explainLogs, findSituation } from "#test/checker/incident/helpers.ts";
 import { readCorpus } from "#test/tools/incidents/corpus.ts";
+import type { RecordedLogFile } from "#test/tools/incidents/recording.ts";
 import { scoreInput } from "#test/tools/incidents/score.ts";
+import { joinIntoLog, splitIntoTimedLines } from "#test/tools/incidents/timed-lines.ts";
+import { writeLogs } from "#test/checker/incident/script.ts";
 import { readLogs } from "#checker/incident/logs/parse/read-logs.ts";
 
 const validateSituation = async (name: string) => validateLogs(await readLogs(findSituation(name)));
@@ -42,11 +46,42 @@ test("closed connections explain a silence, even if a slow follower times out la
   expect(causes.map(({ text }) => text).join(" ")).not.toContain("do not show");
 });
 
+const grep = (logs: readonly RecordedLogFile[], keeps: (line: string) => boolean) =>
+  logs.map(({ name, text }) => ({ name, text: `${text.split("\n").filter(keeps).join("\n")}\n` }));
+
+test.for([
+  ["-i 'candidate\\|vote'", /candidate|vote/i],
+  ["elect", /elect/],
+  ["-v leader", /^(?!.*leader)/],
+  ["-v raft.node", /^(?!.*raft\.node)/],
+  ["-v follower", /^(?!.*follower)/],
+  ["-v candidate", /^(?!.*candidate)/],
+  ["-v received", /^(?!.*received)/],
+] as const)("after grep %s, nothing is concluded from a missing line", async ([, pattern]) => {
+  const report = await explainLogs(
+    grep(findSituation("follower-rejoins"), (line) => pattern.test(line)),
+  );
+  expect(report).toMatchObject({ outages: [], story: [], lastFacts: [], fixes: [] });
+  expect(report.title).toContain("too incomplete");
+  expect(report.gaps[0]!.text).toMatch(/^A filter has removed lines/);
+});
+
+test("a single campaign without its votes shows a filter, if the log goes on", async () => {
+  const start = [10, "c", ["$ became candidate at term 3"]] as const;
+  const { title } = await explainLogs(writeLogs(start, [19, "c", ["election = 1000ms"]]));
+  expect(title).toContain("too incomplete");
+  expect((await explainLogs(writeLogs(start))).outages).toHaveLength(1);
+});
+
+test("one file without labels, newest line first, says that it cannot tell members apart", async () => {
+  const lines = findSituation("follower-rejoins").flatMap(splitIntoTimedLines);
+  const { gaps } = await explainLogs([joinIntoLog("all.log", sortBy(lines, ["timeMs"]).reverse())]);
+  expect(gaps.map(({ text }) => text).join()).toContain("mixes members without labels");
+});
+
 test("a founder does not stay the sole voter because grep has dropped the additions", async () => {
   const recording = readCorpus().find(({ name }) => name === "kubeadm-3.6")!;
-  const grep = (text: string) => text.split("\n").filter((line) => line.includes("term"));
-  const logs = recording.logs
-    .filter(({ name }) => name !== "m2.log")
-    .map(({ name, text }) => ({ name, text: `${grep(text).join("\n")}\n` }));
+  const given = recording.logs.filter(({ name }) => name !== "m2.log");
+  const logs = grep(given, (line) => line.includes("term"));
   expect(await scoreInput(recording, { kind: "cut", label: "grep term", logs })).toEqual([]);
 });

@@ -211,7 +211,7 @@ test("a table has each row's figures, and the extent and chance of the first", (
   const recovery = {
     meanMs: { value: 1500 },
     p99Ms: { value: 4000 },
-    atLeast: [{ chance }],
+    atLeast: [{ ms: 13_000, chance }],
     latencyMs: 2,
   };
   const remedies = [
@@ -229,7 +229,8 @@ test("a table has each row's figures, and the extent and chance of the first", (
     { id: "upgrade", stableLeader: { verdict: "none found" } },
     { id: "prevention", rounds: { verdict: "holds", worstCase: { value: 0 } } },
   ];
-  expect(describeRemedies(remedies.map(createChecked), cluster)).toMatchObject({
+  const outage = { ...cluster, outageLength: "13 s" };
+  expect(describeRemedies(remedies.map(createChecked), outage)).toMatchObject({
     rows: [
       {
         id: "none",
@@ -244,7 +245,8 @@ test("a table has each row's figures, and the extent and chance of the first", (
       { verdict: "unknown", worstCase: "unknown" },
       { verdict: "holds" },
     ],
-    chance: "The simulated chance of so long an outage was 1 in 1,000.",
+    chance:
+      "This outage was a rare one, but fits the first row: the chance of 13 s or more is 1 in 1,000.",
     fix: null,
     checked: [
       "Every interleaving from the start of the outage (1,234 states).",
@@ -253,9 +255,23 @@ test("a table has each row's figures, and the extent and chance of the first", (
     assumed: [
       "Messages are instant, and there are no new faults or writes.",
       "Outage times come from a simulation with 2 ms latency.",
-      "The last row cuts off one follower.",
+      "The last row begins with a healthy cluster, which one follower leaves and rejoins.",
     ],
   });
+});
+
+test.for([
+  [3000, 0.4, "In the first row, the chance of 3 s or more is 40 %."],
+  [
+    60_000,
+    0,
+    "The simulation may lack something that prolonged this outage: in the first row, the chance of 60 s or more is < 1 in 1,000.",
+  ],
+] as const)("an outage of %i ms is compared with the simulated ones", ([ms, value, text]) => {
+  const chance = { value, low: value, high: value + 0.001 };
+  const recovery = { meanMs: { value: 1500 }, p99Ms: { value: 4000 }, atLeast: [{ ms, chance }] };
+  const outage = { ...cluster, outageLength: `${ms / 1000} s` };
+  expect(describeRemedies([createChecked({ recovery })], outage).chance).toBe(text);
 });
 
 test("a table without a simulation mentions none", () => {

@@ -136,7 +136,7 @@ test("unread input is a gap, unless it cannot be a log", () => {
     "b.log: empty. []",
     "a.log: binary. []",
     "a.log: too long. []",
-    "This file has several member IDs, so it is unknown which member was stopped. [stop]",
+    expect.stringMatching(/^This file mixes members without labels.*\[stop\]$/),
   ]);
 });
 
