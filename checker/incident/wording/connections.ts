@@ -75,18 +75,21 @@ function describeAlike(reports: readonly Report[], repeated: readonly Report[]):
   const text = `${clauses[classifyReport(reports[0]!)]}${formatAtTimes(reports)}.`;
 
   const failures = reports.flatMap((report) => findError(report, repeated) ?? []);
-  return citeFacts(text + quoteErrors(failures, peers), uniq([...reports, ...failures]));
+  return citeFacts(text + quoteErrors(failures, reports), uniq([...reports, ...failures]));
 }
 
-/** Returns a sentence with a space before it, or nothing. It names its peers unless they are all `peers`. */
-function quoteErrors(failures: readonly Report[], peers: string): string {
+/** Returns a sentence with a space before it, or nothing. It gives peers and times only if `reports` have others. */
+function quoteErrors(failures: readonly Report[], reports: readonly Report[]): string {
   // An error can name the time at which it occurred.
   const distinct = uniqBy(failures, ({ error }) => error!.replaceAll(/\d+/g, ""));
   const quotes = distinct.map(({ error }) => `"${shortenMessage(error!)}"`);
   if (quotes.length === 0) return "";
-  const whose = formatPeers(failures) === peers ? "" : ` for ${formatPeers(failures)}`;
-  if (quotes.length === 1) return ` The error${whose} was ${quotes[0]}.`;
-  return ` The errors${whose} were ${formatList(quotes)}.`;
+  const whose =
+    formatPeers(failures) === formatPeers(reports) ? "" : ` for ${formatPeers(failures)}`;
+  const isLater = formatAtTimes([...reports, ...failures]) !== formatAtTimes(reports);
+  const when = isLater ? formatAtTimes(failures) : "";
+  if (quotes.length === 1) return ` The error${whose}${when} was ${quotes[0]}.`;
+  return ` The errors${whose}${when} were ${formatList(quotes)}.`;
 }
 
 /** Finds the first error on a report's link. That the peer closed it needs no quote. */

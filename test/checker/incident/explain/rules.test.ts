@@ -268,10 +268,13 @@ describe("causes", () => {
   });
 
   test.for([
-    ["dial tcp 192.0.2.2:2380: getsockopt: no route to host", ' The error was "no route to host".'],
+    [
+      "dial tcp 192.0.2.2:2380: getsockopt: no route to host",
+      ' The error at 10:00:12 was "no route to host".',
+    ],
     [
       "Get https://b:2380/raft/probing: x509: unknown authority",
-      ' The error was "x509: unknown authority".',
+      ' The error at 10:00:12 was "x509: unknown authority".',
     ],
     ["<nil>", ""],
   ])("a lost connection is told with its error: %s", async ([error, quote]) => {
