@@ -10,6 +10,8 @@ const maxProperties = 30;
 export class InvariantChecker<LocalState, Shared, Observation, SharedObservation> {
   /** For each property, the number of distinct observations that exercised it. */
   readonly relevant: number[];
+  /** The number of states on which the properties have been evaluated. */
+  misses = 0;
   readonly #observations = new Interner<Observation>(JSON.stringify);
   readonly #sharedObservations = new Interner<SharedObservation>(JSON.stringify);
   readonly #states: ProjectionCache;
@@ -51,6 +53,7 @@ export class InvariantChecker<LocalState, Shared, Observation, SharedObservation
   }
 
   #evaluateState(observations: readonly number[]): number {
+    this.misses += 1;
     const state = {
       localStates: observations.slice(0, -1).map((id) => this.#observations.valueOf(id)),
       shared: this.#sharedObservations.valueOf(observations.at(-1)!),

@@ -80,6 +80,11 @@ export class Exploration<LocalState, Shared, Observation, SharedObservation> {
     return this.parents.length;
   }
 
+  /** How often the caches have had to run the code of the system or of a property. */
+  get misses(): number {
+    return this.system.misses + this.invariants.misses;
+  }
+
   /** The size of the tables that are stored outside the JavaScript heap. */
   get bytes(): number {
     const { visited, parents, graph, invariants, system } = this;
