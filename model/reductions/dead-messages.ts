@@ -20,7 +20,7 @@
 
 import type { SearchConfig } from "#model/cluster/config.ts";
 import { nodeStateKey } from "#model/cluster/keys/state-keys.ts";
-import { copyMember, type Member } from "#model/cluster/member.ts";
+import type { Member } from "#model/cluster/member.ts";
 import { scenarioHasMembershipChanges, type Scenario } from "#model/cluster/scenarios/scenarios.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
 import { memoizeByInterned } from "#model/memoize.ts";
@@ -37,29 +37,25 @@ const isCovered: Record<ResponseType, boolean> = {
   MsgReadIndexResp: false,
 };
 
-/**
- * Returns a function that removes the dead messages from a member's inbox. The member's timers must
- * already be normalized.
- */
-export function createDeadMessageFilter(
+/** Returns a function that tests whether a message is dead at a member. */
+export function createDeadMessageTest(
   { memberRules, steps }: ClusterTransitionSystem,
   scenario: Scenario,
   { network }: SearchConfig,
   normalizeTimers: (node: NodeState) => NodeState,
-): (member: Member) => Member {
+): (member: Member, message: Message) => boolean {
   const keepsAllResponses =
     scenario.budgets.proposals + (scenario.budgets.compactions ?? 0) + network.dup > 0 ||
     scenarioHasMembershipChanges(scenario);
   const reusesReadIds = memberRules.some(({ repeatedRead }) => repeatedRead === "sameId");
-  const keyOf = memoizeByInterned(nodeStateKey);
 
-  function isDead({ node, serverReads }: Member, message: Message): boolean {
-    const isReadResponse = message.type === "MsgReadIndexResp" && message.term <= node.term;
-    if (isReadResponse && serverReads?.waiting.includes(message.context) !== true) return true;
-
-    const isOld = message.term !== noTerm && message.term < node.term;
-    return (isOld || isCoveredResponse(node, message)) && hasNoEffectNow(node, message);
-  }
+  /** Returns a test for cases 1 and 3, which depend only on the node. */
+  const getIgnoredTest = memoizeByInterned((node: NodeState) =>
+    memoizeByInterned((message: Message): boolean => {
+      const isOld = message.term !== noTerm && message.term < node.term;
+      return (isOld || isCoveredResponse(node, message)) && hasNoEffectNow(node, message);
+    }),
+  );
 
   /** Tests whether case 3 applies, so that a response without an effect now will never have one. */
   function isCoveredResponse(node: NodeState, { type, term, context }: Message): boolean {
@@ -77,12 +73,15 @@ export function createDeadMessageFilter(
       panic === null &&
       sent.length === 0 &&
       readStates === undefined &&
-      keyOf(normalizeTimers(after)) === keyOf(node)
+      nodeStateKey(normalizeTimers(after)) === nodeStateKey(normalizeTimers(node))
     );
   }
 
-  return (member) => {
-    const inbox = member.inbox.filter(({ message }) => !isDead(member, message));
-    return inbox.length === member.inbox.length ? member : copyMember(member, { inbox });
-  };
+  return (member, message) => isUnawaited(member, message) || getIgnoredTest(member.node)(message);
 }
+
+/** Tests for case 2. */
+const isUnawaited = ({ node, serverReads }: Member, { type, term, context }: Message): boolean =>
+  type === "MsgReadIndexResp" &&
+  term <= node.term &&
+  serverReads?.waiting.includes(context) !== true;

@@ -42,9 +42,7 @@ export const roundSearch: Method<ClusterInvariant> = {
 
   async run({ setup: asked, properties }, limits) {
     const property = properties[0]!;
-    const searchConfig = withoutStateSpaceReductions(
-      withInvariantReductions(asked.searchConfig, property),
-    );
+    const searchConfig = withoutStateSpaceReductions(withInvariantReductions(asked, property));
     const setup = { ...asked, searchConfig };
     const cluster = createCluster(setup);
 

@@ -103,10 +103,8 @@ async function findsViolation(
 }
 
 slowTest("finds a violation of a user property that a reduction would hide", async () => {
-  const { searchConfig } = buildModelSetup(syncRejoin.variant, {
-    searchConfig: { delay: syncRejoin.delay },
-  });
-  const full = withInvariantReductions(searchConfig, adaptUserInvariant(termsBelow153, "test"));
+  const setup = buildModelSetup(syncRejoin.variant, { searchConfig: { delay: syncRejoin.delay } });
+  const full = withInvariantReductions(setup, adaptUserInvariant(termsBelow153, "test"));
   expect(
     await findsViolation(termsBelow153, overrideSearchConfig(full, { termNormalization: true })),
   ).toBe(false);

@@ -10,7 +10,7 @@ import type { SearchConfigOverrides } from "#model/cluster/config.ts";
 import { stepWithoutOutput, type RaftStepResult } from "#model/raft/inputs.ts";
 import type { Message } from "#model/raft/message.ts";
 import { createCluster } from "#model/reductions/compose.ts";
-import { createDeadMessageFilter } from "#model/reductions/dead-messages.ts";
+import { createDeadMessageTest } from "#model/reductions/dead-messages.ts";
 import { isAmpleDelivery } from "#model/reductions/partial-order.ts";
 import { selectReductions } from "#model/reductions/registry.ts";
 import { assertAcceptsAndRejects } from "#test/support/assertions.ts";
@@ -142,14 +142,14 @@ function isDead(
   scenario: ScenarioFixtureOverrides = {},
   config: SearchConfigOverrides = {},
 ) {
-  const filter = createDeadMessageFilter(
+  const isDeadAt = createDeadMessageTest(
     buildCluster(config, scenario),
     buildScenario(scenario),
     buildSearchConfig(config),
     (node) => node,
   );
   const member = buildMember(fields);
-  return filter(member) !== member;
+  return isDeadAt(member, member.inbox[0]!.message);
 }
 const activeLeader = buildLeader({}, { recentActive: true });
 
@@ -184,13 +184,13 @@ test("a message is not dead if it causes a panic, or answers a read", () => {
   const isKept = (fields: Partial<RaftStepResult>): boolean => {
     const setup = buildFixtureSetup();
     const cluster = createCluster(setup, (node) => ({ ...stepWithoutOutput(node), ...fields }));
-    const filter = createDeadMessageFilter(
+    const isDeadAt = createDeadMessageTest(
       cluster,
       setup.scenario,
       setup.searchConfig,
       (node) => node,
     );
-    return filter(member) === member;
+    return !isDeadAt(member, member.inbox[0]!.message);
   };
   assertAcceptsAndRejects(isKept, { yes: [{ panic: "bug" }, { readStates: [] }], no: [{}] });
 });

@@ -42,7 +42,7 @@ export const invariantSearch: Method<ClusterInvariant> = {
 
   run({ setup, properties }, limits, announce) {
     const ofThisKind = properties[0]!;
-    const searchConfig = withInvariantReductions(setup.searchConfig, ofThisKind);
+    const searchConfig = withInvariantReductions(setup, ofThisKind);
     // A user's invariant sees the real terms, so its search needs a bound on campaigns to be finite.
     const needsBound = isUserProperty(ofThisKind) && !boundsCampaigns(setup);
 
