@@ -1,6 +1,6 @@
 /** What an adapter has said about one member, and questions about the logs that it reports. */
 
-import { isEqual } from "es-toolkit";
+import { isEqual, union } from "es-toolkit";
 
 import type { Answer } from "#checker/adapters/protocol/schema.ts";
 import type { JobName } from "./schedule.ts";
@@ -130,6 +130,10 @@ function keepIfEqual(
   for (let i = 0; i < now.length; i += 1) if (old[i] !== now[i]) return now;
   return old;
 }
+
+/** Lists the voters of both halves of a joint configuration. */
+export const listAllVoters = ({ voters = [], outgoing = [] }: MemberState): number[] =>
+  union(voters, outgoing);
 
 export const lastIndexOf = ({ first, terms }: ReportedLog): number => first + terms.length - 1;
 

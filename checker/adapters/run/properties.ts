@@ -7,6 +7,7 @@
 export const fieldsByProperty = {
   StateMachineSafety: [],
   AckedWritesSurvive: ["acked"],
+  AckedWritesCommitted: ["acked", "term", "log", "commit"],
   LinearizableReads: ["reads", "acked"],
   RefusedWritesVanish: ["refused"],
   OnlyProposedValues: [],
@@ -15,16 +16,26 @@ export const fieldsByProperty = {
   LeaderCompleteness: ["term", "log", "commit"],
   CommittedOnMajority: ["term", "log", "commit"],
   LogMatching: ["term", "log"],
+  SameLogSameVoters: ["votersIndex", "log"],
+  VoteOncePerTerm: ["term", "vote"],
   TermMonotonic: ["term"],
   NoPanic: [],
   EventuallyRecovers: [],
   EventuallyStableLeader: [],
+  ClientsGetAnswers: [],
   ElectionRounds: ["term"],
 } as const;
 
 export type PropertyName = keyof typeof fieldsByProperty;
 export type OptionalField = (typeof fieldsByProperty)[PropertyName][number];
 export const propertyNames = Object.keys(fieldsByProperty) as PropertyName[];
+
+/** What only a recovery can violate, by taking too long. */
+export const livenessProperties: readonly PropertyName[] = [
+  "EventuallyRecovers",
+  "EventuallyStableLeader",
+  "ClientsGetAnswers",
+];
 
 /** Ends a run. Its message is a clause that says what happened. */
 export class Violation extends Error {
@@ -44,7 +55,7 @@ export class Violation extends Error {
 
   /** Whether the cluster has failed to do something in time, so that no single step shows the violation. */
   get isStuck(): boolean {
-    return this.property === "EventuallyRecovers" || this.property === "EventuallyStableLeader";
+    return livenessProperties.includes(this.property);
   }
 
   /** Two violations with the same key count as one failure. */

@@ -14,6 +14,7 @@ import {
   logMatchingInvariant,
   stateMachineSafetyInvariant,
   termMonotonicInvariant,
+  voteOncePerTermInvariant,
   type ClusterInvariant,
 } from "#checker/core/properties/invariants.ts";
 import type { ObservableMemberState } from "#model/cluster/member.ts";
@@ -34,8 +35,9 @@ export class RaftChecks {
   readonly #histories = new Map<NamedInvariant, History>();
   /** Each member when it last reported its log. */
   readonly #observed: (ObservableMemberState | undefined)[] = [];
-  /** The latest term in which each member has sent something while its disk worked. */
-  readonly #announcedTerms: (number | undefined)[] = [];
+  /** The latest state in which each member has sent something while its disk worked. */
+  readonly #announced: (MemberState | undefined)[] = [];
+  readonly #leadersByTerm = new Map<number, number>();
 
   constructor(private readonly fail: Fail) {}
 
@@ -45,12 +47,14 @@ export class RaftChecks {
     if (term === undefined) return;
 
     // A restart may forget a term that nobody has heard of.
-    const floor = op === "restart" ? this.#announcedTerms[id] : before.term;
+    const floor = op === "restart" ? this.#announced[id]?.term : before.term;
     if (floor !== undefined && term < floor) {
       const earlier = observe(id, { ...after, term: floor }, emptyLog);
       this.#checkTransition(termMonotonicInvariant, earlier, observe(id, after, emptyLog));
     }
-    if (hasAnnounced) this.#announcedTerms[id] = term;
+    if (after.isLeader && after !== before) this.#leadersByTerm.set(term, id);
+    if (after.vote !== before.vote) this.#checkVote(id, after);
+    if (hasAnnounced) this.#announced[id] = after;
 
     const hasNewRole = after.isLeader !== before.isLeader || term !== before.term;
     if (hasNewRole && after.isLeader)
@@ -76,6 +80,16 @@ export class RaftChecks {
       "CommittedOnMajority",
       `entry ${index} of term ${term} is committed, but only ${voters.length - lacking} of ${voters.length} voters have it`,
     );
+  }
+
+  #checkVote(id: number, state: MemberState): void {
+    const earlier = this.#announced[id];
+    const { term, vote } = state;
+    if (!earlier?.vote || earlier.term !== term || vote === undefined) return;
+    // Some libraries note the winner of a term in place of their vote, which can elect nobody else.
+    if (vote === this.#leadersByTerm.get(term!)) return;
+    const [before, after] = [earlier, state].map((each) => observe(id, each, emptyLog));
+    this.#checkTransition(voteOncePerTermInvariant, before!, after!);
   }
 
   #checkLog(id: number, before: MemberState, after: MemberState): void {
@@ -139,7 +153,7 @@ const observe = (
   up: true,
   role: state.isLeader ? "leader" : "follower",
   term: state.term as Term,
-  vote: noNode,
+  vote: (state.vote ?? noNode) as NodeId,
   commit: commit as LogIndex,
   log,
   panic: null,

@@ -13,7 +13,7 @@ export interface Setup {
   readonly seed: number;
 }
 
-/** All but "timeout" are commands of the protocol. That ticks until the member sends something, or its role changes. */
+/** All but "timeout" are commands of the protocol. That ticks until the member sends something, or its role or jobs change. */
 export const stepOps = [
   "timeout",
   "tick",

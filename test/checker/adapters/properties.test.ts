@@ -5,45 +5,54 @@ import { expect, test } from "vitest";
 import { propertyNames } from "#checker/adapters/run/properties.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
 import { selectBySuite, slowTest } from "#test/support/suite.ts";
-import { searchToy } from "./toy.ts";
+import { searchWithAdapter, searchToy, textbookCommand, toyCommand } from "./toy.ts";
+
+const textbook = (bug: string) => textbookCommand("plain", bug);
 
 const violators = [
-  ["StateMachineSafety", ["ignores-logs", "minimal"], "--skip AppliedNeverShrinks"],
-  ["AckedWritesSurvive", ["acks-at-once", "hides-log"], ""],
-  ["LinearizableReads", ["reads"], ""],
-  ["RefusedWritesVanish", ["refuses-and-applies"], ""],
-  ["OnlyProposedValues", ["corrupts"], ""],
-  ["AppliedNeverShrinks", ["lowers-commit"], ""],
-  ["ElectionSafety", ["forgets-vote"], "--members 3"],
-  ["LeaderCompleteness", ["ignores-logs"], ""],
-  ["CommittedOnMajority", ["commits-alone"], ""],
+  ["StateMachineSafety", toyCommand("ignores-logs", "minimal"), "--skip AppliedNeverShrinks"],
+  ["AckedWritesSurvive", toyCommand("acks-at-once", "hides-log"), ""],
+  ["AckedWritesCommitted", textbook("acksNextWrite"), ""],
+  ["LinearizableReads", toyCommand("reads"), ""],
+  ["RefusedWritesVanish", toyCommand("refuses-and-applies"), ""],
+  ["OnlyProposedValues", toyCommand("corrupts"), ""],
+  ["AppliedNeverShrinks", toyCommand("lowers-commit"), ""],
+  ["ElectionSafety", toyCommand("forgets-vote"), "--members 3"],
+  ["LeaderCompleteness", toyCommand("ignores-logs"), ""],
+  ["CommittedOnMajority", toyCommand("commits-alone"), ""],
   [
     "LogMatching",
-    ["keeps-first-entry"],
+    toyCommand("keeps-first-entry"),
     "--skip StateMachineSafety,CommittedOnMajority,LeaderCompleteness,AckedWritesSurvive",
   ],
-  ["TermMonotonic", ["forgets-term"], ""],
-  ["NoPanic", ["cuts"], ""],
-  ["EventuallyRecovers", ["drops-later-writes"], "--members 2"],
-  ["EventuallyStableLeader", ["keeps-timer"], "--members 2"],
-  ["ElectionRounds", [], "--max-rounds 1"],
+  ["SameLogSameVoters", textbook("keepsCutVoters"), ""],
+  ["VoteOncePerTerm", textbook("votesTwice"), ""],
+  ["TermMonotonic", toyCommand("forgets-term"), ""],
+  ["NoPanic", toyCommand("cuts"), ""],
+  ["EventuallyRecovers", toyCommand("drops-later-writes"), "--members 2"],
+  ["EventuallyStableLeader", toyCommand("keeps-timer"), "--members 2"],
+  ["ClientsGetAnswers", textbook("forgetsWriters"), "--members 3"],
+  ["ElectionRounds", toyCommand(), "--max-rounds 1"],
 ] as const;
 
 test("every property has a violator", () => {
   expect(violators.map(([property]) => property)).toStrictEqual(propertyNames);
 });
 
-for (const [property, flags, options] of violators) {
-  slowTest(`${property} fails with ${[...flags, options].join(" ")}`, async (context) => {
-    const seed = getTestSeed(context);
-    const report = await searchToy(`--first --seed ${seed} ${options}`, [...flags]);
-    expect(report).toMatchObject({ code: 1, answer: "fail", earlyEnd: "first" });
+for (const [property, command, options] of violators) {
+  slowTest(
+    `${property} fails with ${[...command.slice(2), options].join(" ")}`,
+    async (context) => {
+      const seed = getTestSeed(context);
+      const report = await searchWithAdapter(`--first --seed ${seed} ${options}`, command);
+      expect(report).toMatchObject({ code: 1, answer: "fail", earlyEnd: "first" });
 
-    const failure = report.failures.find((each) => each.property === property);
-    expect(failure, JSON.stringify(report.failures)).toBeDefined();
-    expect(failure!.replays.reproduced).toBe(failure!.replays.count);
-    expect(failure!.steps).toBeLessThan(30);
-  });
+      const failure = report.failures.find((each) => each.property === property);
+      expect(failure, JSON.stringify(report.failures)).toBeDefined();
+      expect(failure!.replays.reproduced).toBe(failure!.replays.count);
+      expect(failure!.steps).toBeLessThan(30);
+    },
+  );
 }
 
 // The toy panics at any delivery that its network rules out.

@@ -1,4 +1,4 @@
-/** Runs `quorate test` and `quorate replay` on toy-raft.mjs, and on solo.mjs. */
+/** Runs `quorate test` and `quorate replay` on the adapters in this folder. */
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -12,6 +12,12 @@ export const toyCommand = (...flags: string[]) => [
   process.execPath,
   join(import.meta.dirname, "toy-raft.mjs"),
   ...flags,
+];
+
+export const textbookCommand = (...switches: string[]) => [
+  process.execPath,
+  join(import.meta.dirname, "textbook/adapter.mjs"),
+  ...switches,
 ];
 
 export const soloCommand = (...args: string[]) => [

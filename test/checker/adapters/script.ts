@@ -1,0 +1,56 @@
+/** Takes a run through answers that a test dictates, so that a check can be tried without a library. */
+
+import type { Lane } from "#checker/adapters/protocol/pool.ts";
+import type { Answer, Command, Hello } from "#checker/adapters/protocol/schema.ts";
+import { Run } from "#checker/adapters/run/run.ts";
+import type { StepOp } from "#checker/adapters/run/schedule.ts";
+
+/** A command such as "propose 7 at 1", and what it changes in that member's answer. */
+export type ScriptLine = readonly [command: string, changes?: Partial<Answer>];
+
+/** Any message, which makes a member's term and vote known to others. */
+export const sends = { sent: [{ to: 1, type: "Message", body: 0 }] };
+
+const noEvents = { sent: [], acked: [], refused: [], unknown: [], reads: [] };
+
+/** @param drive - Takes further steps, which change nothing. */
+export async function runScript(
+  script: readonly ScriptLine[],
+  hello: Partial<Hello> = {},
+  drive?: (run: Run) => Promise<void>,
+) {
+  const commands: Command[] = [];
+  const answers: Partial<Answer>[] = [];
+  let changes: Partial<Answer> | undefined;
+  const answer = (command: Command): string => {
+    const { op, member } = command;
+    commands.push(command);
+    if (op === "reset") return "{}";
+    answers[member] = { applied: [], leader: false, ...answers[member], ...noEvents, ...changes };
+    return JSON.stringify(answers[member]);
+  };
+  const lane = { ask: (batch: readonly Command[]) => Promise.resolve(batch.map(answer)) };
+
+  const run = new Run(
+    lane as unknown as Lane,
+    { members: 3, voters: 3, seed: 0 },
+    {
+      hello: { electionTicks: 2, network: "any", ops: [], ...hello },
+      skip: [],
+      patience: 10,
+      budget: { left: Infinity },
+    },
+  );
+  await run.execute(async () => {
+    for (const line of script) {
+      const [, op, arg = op === "tick" ? 1 : 0, member] = /^(\w+) (?:(\d+) )?at (\d)$/.exec(
+        line[0],
+      )!;
+      changes = line[1];
+      await run.act(op as StepOp, Number(member), 0, Number(arg));
+    }
+    changes = undefined;
+    await drive?.(run);
+  });
+  return { run, commands };
+}

@@ -1,0 +1,50 @@
+/** No correct design of Raft fails, and no excuse hides a wrong one. textbook/switches.mjs explains the switches. */
+
+import { expect, test } from "vitest";
+
+import { getTestSeed } from "#test/support/seeded.ts";
+import { extendedTest, selectBySuite, slowTest } from "#test/support/suite.ts";
+import { searchWithAdapter, textbookCommand } from "./toy.ts";
+
+const search = (options: string, switches: string) =>
+  searchWithAdapter(options, textbookCommand(...switches.split(" ")));
+
+for (const [defineTest, switches] of [
+  [test, "network=any"],
+  [slowTest, "network=once"],
+  [slowTest, "network=stream"],
+  [extendedTest, "hide=log,first,commit,votersIndex"],
+  [extendedTest, "hide=log,first,commit,votersIndex,term,vote,outgoing,learners"],
+  // A recovery must not switch off a member that is joining.
+  [slowTest, "plain catchesUp batches"],
+  [slowTest, "plain joinsAsLearner hide=learners"],
+  // Nor may it wait for a leader to which it gives no write.
+  [slowTest, "plain noEmptyEntry batches appliesLate"],
+] as const) {
+  defineTest(`every correct design passes with ${switches}`, async (context) => {
+    const steps = selectBySuite({ fast: 5000, slow: 15_000, extended: 300_000 });
+    const report = await search(`--steps ${steps} --seed ${getTestSeed(context)}`, switches);
+    expect(report).toMatchObject({ answer: "pass", failures: [], unknownFields: [] });
+    expect(report.repeats.differing).toBe(0);
+    expect(report.recoveries.runs).toBeGreaterThan(10);
+  });
+}
+
+for (const [switches, property] of [
+  ["countsVotes network=any", "ElectionSafety"],
+  ["forgetsVote", "VoteOncePerTerm"],
+  ["snapshotLacksVoters", "SameLogSameVoters"],
+  ["keepsCutVoters hide=votersIndex", "EventuallyRecovers"],
+  ["joinerRefusesVotes changesOnApply", "EventuallyRecovers"],
+  ["appliesTwice network=once", "OnlyProposedValues"],
+  ["readsUnapplied acksAtCommit appliesLate", "LinearizableReads"],
+  ["forgetsReaders", "ClientsGetAnswers"],
+] as const) {
+  extendedTest(`${switches} violates ${property}`, async (context) => {
+    const { failures } = await search(
+      `--first --seed ${getTestSeed(context)}`,
+      `plain ${switches}`,
+    );
+    expect(failures).toMatchObject([{ property, verdict: "violated" }]);
+  });
+}

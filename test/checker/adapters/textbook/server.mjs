@@ -1,0 +1,198 @@
+// One start of a member: its Raft, the jobs of its disk and of its state machine, and its clients.
+
+import { applyEntry } from "./log.mjs";
+import { maxTimeout, Raft } from "./raft.mjs";
+
+export class Server {
+  isStalled = false;
+  isStopped = false;
+  /** Jobs of one kind end in their order. */
+  jobs = [];
+  jobCount = 0;
+  writes = [];
+  reads = [];
+  /** What it has to report with its next answer. */
+  events = createEvents();
+
+  /** @param disk - Has the `state` of Raft and a `machine`, and outlives the server. */
+  constructor(id, switches, disk, seed) {
+    const { snapshot } = disk.state.log;
+    const machine = disk.machine?.index > snapshot.index ? disk.machine : snapshot;
+    Object.assign(this, { switches, disk, lastSaved: disk.state });
+    this.raft = new Raft(id, switches, disk.state, machine, seed);
+  }
+
+  takeEvents() {
+    const { events } = this;
+    this.events = createEvents();
+    return events;
+  }
+
+  /** Does all that can be done after a command. */
+  work({ isTick }) {
+    while (!this.isStopped) {
+      this.save();
+      if (this.raft.outbox.length > 0) {
+        for (const message of this.raft.outbox.splice(0)) this.post(message);
+        continue;
+      }
+      if (isTick || !this.switches.appliesLate) this.beginToApply();
+      this.answerClients();
+      if (this.isStalled || this.jobs.length === 0) return;
+      this.finish(this.jobs[0].id);
+    }
+  }
+
+  // Jobs
+
+  listNextJobs() {
+    return this.jobs.filter((job) => job === this.jobs.find(({ kind }) => kind === job.kind));
+  }
+
+  get pendingWrite() {
+    return this.jobs.findLast(({ kind }) => kind === "write");
+  }
+
+  addJob(kind, note, perform) {
+    this.jobCount += 1;
+    this.jobs.push({ id: this.jobCount, kind, note, perform, messages: [] });
+  }
+
+  finish(id) {
+    const job = this.listNextJobs().find((each) => each.id === id);
+    this.jobs = this.jobs.filter((other) => other !== job);
+    job.perform();
+    for (const message of job.messages) this.transmit(message);
+  }
+
+  fail(id) {
+    const job = this.listNextJobs().find((each) => each.id === id);
+    if (job.kind === "snapshot" || this.switches.ignoresWriteError) {
+      job.perform = () => {};
+      this.finish(id);
+    } else if (this.switches.stopsOnError) {
+      Object.assign(this, { isStopped: true, jobs: [] });
+      for (const { id } of [...this.writes, ...this.reads]) this.events.unknown.push(id);
+    } else {
+      // The write is tried again.
+      this.jobCount += 1;
+      job.id = this.jobCount;
+    }
+  }
+
+  /** Voters that change on applying must not fall back in a restart, and no stored machine may be ahead of its log. */
+  get savesCommit() {
+    return this.switches.changesOnApply || this.switches.durableMachine;
+  }
+
+  save() {
+    const { term, log } = this.raft;
+    const vote = this.switches.forgetsVote ? 0 : this.raft.vote;
+    const state = { term, vote, log, commit: this.savesCommit ? this.raft.commit : 0 };
+    if (Object.keys(state).every((name) => state[name] === this.lastSaved[name])) return;
+    this.lastSaved = state;
+    this.addJob("write", `term ${term}, up to ${log.lastIndex}`, () => (this.disk.state = state));
+  }
+
+  /** A message waits for all writes before it. */
+  post(message) {
+    const { sendsEarly, repliesEarly } = this.switches;
+    const mayOvertake =
+      (sendsEarly && message.type === "Append") || (repliesEarly && message.type === "Stored");
+    if (this.pendingWrite && !mayOvertake) this.pendingWrite.messages.push(message);
+    else this.transmit(message);
+  }
+
+  transmit(message) {
+    if (message.to === this.raft.id) this.raft.receive(message);
+    else this.events.sent.push(message);
+  }
+
+  beginToApply() {
+    const { raft, disk } = this;
+    const index = this.savesCommit ? disk.state.commit : raft.commit;
+    if (index <= raft.machine.index || this.jobs.some(({ kind }) => kind === "apply")) return;
+    this.addJob("apply", `up to ${index}`, () => this.apply(index));
+  }
+
+  apply(index) {
+    const { raft, switches } = this;
+    const log = this.savesCommit ? this.disk.state.log : raft.log;
+    if (log.snapshot.index > raft.machine.index) raft.machine = log.snapshot;
+    while (raft.machine.index < index) {
+      const entry = log.entryAt(raft.machine.index + 1);
+      raft.machine = applyEntry(raft.machine, entry);
+      if (entry.write === undefined) continue;
+      if (switches.appliesTwice) raft.machine.writes.push(entry.write);
+      if (switches.acksNextWrite && this.writes.length > 0)
+        this.events.acked.push(this.writes.pop().id);
+    }
+    if (switches.durableMachine) this.disk.machine = raft.machine;
+  }
+
+  compact() {
+    const { raft } = this;
+    const { machine } = raft;
+    this.addJob("snapshot", `up to ${machine.index}`, () => {
+      if (machine.index > raft.log.snapshot.index) raft.log = raft.log.withSnapshot(machine);
+    });
+  }
+
+  // Clients
+
+  tick() {
+    for (const client of this.writes) client.ticksLeft -= 1;
+    this.raft.tick();
+  }
+
+  propose(id) {
+    const { raft } = this;
+    if (raft.append({ write: id })) {
+      this.writes.push({ id, term: raft.term, index: raft.log.lastIndex });
+    } else if (this.switches.forwards && raft.leader !== 0) {
+      raft.send(raft.leader, "Forward", { write: id });
+      this.writes.push({ id, ticksLeft: maxTimeout });
+    } else {
+      this.events.refused.push(id);
+    }
+  }
+
+  read(id) {
+    const { raft } = this;
+    if (!raft.isLeader || !raft.hasCommittedInTerm) this.events.unknown.push(id);
+    else this.reads.push({ id, term: raft.term, index: raft.commit, round: raft.beginRound() });
+  }
+
+  answerClients() {
+    const { events, raft } = this;
+    const isWaiting = ({ id }, outcome) => {
+      if (outcome === "reads") events.reads.push([id, raft.machine.writes.length]);
+      else if (outcome !== undefined) events[outcome].push(id);
+      return outcome === undefined;
+    };
+    this.writes = this.writes.filter((write) => isWaiting(write, this.decideWrite(write)));
+    this.reads = this.reads.filter((read) => isWaiting(read, this.decideRead(read)));
+  }
+
+  /** Returns the field of the answer that reports the outcome, or undefined if there is none yet. */
+  decideWrite({ id, term, index, ticksLeft }) {
+    const { raft, switches } = this;
+    if (raft.machine.writes.includes(id)) return "acked";
+    if (index === undefined) return ticksLeft > 0 ? undefined : "unknown";
+    if (switches.acksAtCommit && raft.commit >= index && raft.log.termAt(index) === term)
+      return "acked";
+    if (switches.forgetsWriters) return undefined;
+    if (switches.answersLate) return raft.machine.index >= index ? "refused" : undefined;
+    return raft.isLeader && raft.term === term ? undefined : "unknown";
+  }
+
+  decideRead({ term, index, round }) {
+    const { raft, switches } = this;
+    if (!raft.isLeader || raft.term !== term)
+      return switches.forgetsReaders ? undefined : "unknown";
+    const isApplied = raft.machine.index >= index || switches.readsUnapplied;
+    return isApplied && raft.isConfirmed(round) ? "reads" : undefined;
+  }
+}
+
+const createEvents = () => ({ sent: [], acked: [], refused: [], unknown: [], reads: [] });
