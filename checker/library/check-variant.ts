@@ -26,6 +26,7 @@ import type { TraceWithEvents } from "#traces/format/documents.ts";
 import { withEvents } from "#traces/render/counterexample.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { parseTexts, toVariant, type ModelConfig, type WithText } from "./arguments.ts";
+import type { AcceptedPropertyText } from "./property-name.ts";
 
 /** The options of {@link check}. Each has the name of the command's flag, in camelCase. */
 export interface CheckOptions extends WithText<Pick<QuestionOptions, (typeof flagNames)[number]>> {
@@ -33,12 +34,23 @@ export interface CheckOptions extends WithText<Pick<QuestionOptions, (typeof fla
    * The only properties to check: built-in names, the groups "safety" and "liveness", custom
    * properties, or the paths of files that export some. Each must be decided.
    */
-  readonly property?: string | UserProperty | readonly (string | UserProperty)[];
+  readonly property?: PropertyOption<string>;
   /** @experimental Checks the rollout from this variant to the first argument, one member after another. */
   readonly from?: ModelConfig["variant"];
   /** An `AbortSignal` that stops the search. The promise then resolves with the results found so far. */
   readonly signal?: { readonly aborted: boolean };
 }
+
+type PropertyOption<Text> = Text | UserProperty | readonly (Text | UserProperty)[];
+
+/** The compiler infers `Text` from the first `property`, and checks its spelling by the second. */
+type SpellCheckedOptions<Variant extends string, Text extends string> = Omit<
+  CheckOptions,
+  "property"
+> & {
+  readonly property?: PropertyOption<Text> &
+    NoInfer<PropertyOption<AcceptedPropertyText<Variant, Text>>>;
+};
 
 /** The result of {@link check}. */
 export interface CheckResult {
@@ -69,9 +81,9 @@ export interface CheckResult {
  * counterexample.steps;
  * ```
  */
-export async function check(
-  variant: ModelConfig["variant"],
-  options: CheckOptions = {},
+export async function check<Variant extends string = string, Text extends string = string>(
+  variant: Variant | Exclude<ModelConfig["variant"], string>,
+  options: SpellCheckedOptions<Variant, Text> = {},
 ): Promise<CheckResult> {
   rejectSettingsAsOptions(options);
   validateVariant({ variant });
