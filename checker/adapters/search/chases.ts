@@ -25,13 +25,14 @@ export class Chaser {
 
   /** Returns true if it has taken steps. */
   readonly chase = (): Promise<boolean> | boolean => {
-    if (this.#isChasing) return false;
+    if (this.#isChasing || !this.nemesis.may("random/chase")) return false;
     const pursuit = this.#hasNews()
       ? (this.#findSuspect() ?? this.#findWeakLeader() ?? this.#findSplit() ?? this.#findShadow())
       : null;
     if (pursuit === null) return false;
 
     this.#isChasing = true;
+    this.nemesis.ingredients.push("random/chase");
     return pursuit().then(() => {
       this.#isChasing = false;
       return true;
@@ -176,7 +177,7 @@ export async function write(nemesis: Nemesis, group: readonly number[]): Promise
 /** Reads at a leader that has applied less than a client has seen. The read's own messages go first. */
 export async function chaseRead(nemesis: Nemesis, percent = sometimes): Promise<void> {
   const { run, random } = nemesis;
-  if (!nemesis.may("chase") || !nemesis.may("read")) return;
+  if (!nemesis.may("random/chase") || !nemesis.may("read")) return;
   const suspect = nemesis
     .listLeaders()
     .find((id) => run.states[id]!.applied.length < run.clients.seenLength);

@@ -31,7 +31,7 @@ export async function electSomebody(nemesis: Nemesis): Promise<number[] | null> 
   const conflicts = members.some((id) =>
     hasConflict(classifyPair(run.states[candidate]!, run.states[id]!)),
   );
-  if (nemesis.may("rare") && random.happens(conflicts ? sometimes : rarely / 2))
+  if (nemesis.may("random/rare") && random.happens(conflicts ? sometimes : rarely / 2))
     await deliverRareMessages(nemesis);
   if (random.happens(rarely)) await deliverOld(nemesis, candidate, 3);
   return [candidate, ...voters];
@@ -107,9 +107,9 @@ async function incite(nemesis: Nemesis, member: number): Promise<void> {
 /** Makes a member ready to stand: it leads no longer, and knows the latest term if a message can tell it. */
 export async function prepare(nemesis: Nemesis, candidate: number): Promise<void> {
   await tellTerm(nemesis, candidate);
-  if (nemesis.run.stalled.has(candidate)) await nemesis.act("sync", candidate);
-  if (nemesis.isLeader(candidate) && nemesis.may("restart"))
-    await nemesis.act("restart", candidate);
+  // It may stand with entries that it has not applied, but it cannot ask for votes without its disk.
+  if (nemesis.waitsForDisk(candidate)) await nemesis.act("sync", candidate);
+  if (nemesis.isLeader(candidate) && nemesis.mayRestart) await nemesis.act("restart", candidate);
 }
 
 /** Delivers the first message of the latest term, if the member is behind. */
@@ -125,7 +125,7 @@ async function endLeases(nemesis: Nemesis, voters: readonly number[]): Promise<v
   const { random, electionTicks } = nemesis;
   for (const id of voters) {
     const ticks = nemesis.isLeader(id) ? electionTicks + 1 : Math.ceil(electionTicks / 2);
-    if (nemesis.may("restart") && random.happens(sometimes)) await nemesis.act("restart", id);
+    if (nemesis.mayRestart && random.happens(sometimes)) await nemesis.act("restart", id);
     else await nemesis.act("tick", id, ticks);
   }
 }

@@ -12,7 +12,8 @@ import type { TaskName } from "#checker/adapters/run/schedule.ts";
 import { rarely, sometimes } from "#checker/methods/random.ts";
 import { spread } from "./deliveries.ts";
 import type { Nemesis } from "./nemesis.ts";
-import { requestNames, type Permission } from "./profile.ts";
+import type { Permission } from "./permission.ts";
+import { mayMove, requestNames } from "./profile.ts";
 import { request } from "./requests.ts";
 
 /** The incident takes as long as a whole run. */
@@ -39,7 +40,7 @@ export async function recoverWithTasks(nemesis: Nemesis): Promise<void> {
   const down = random.happens(sometimes) ? pickLastFault(nemesis).down : [];
 
   const tasks = random.shuffle(listTasks(may)).slice(0, 2);
-  if (may("incident") && random.happens(incidentPercent)) tasks.splice(1, 1, "incident");
+  if (random.happens(incidentPercent)) tasks.splice(1, 1, "incident");
   await recover(run, { seed: drawSeed(random), down, tasks });
 }
 
@@ -50,15 +51,14 @@ async function disturbLastRequest(nemesis: Nemesis): Promise<void> {
   if (leader === undefined) return;
 
   await nemesis.beginMove();
-  const name = random.pick(requestNames.filter((each) => may(each) && each !== "restart"));
+  const name = random.pick(requestNames.filter((each) => mayMove(may, each) && each !== "restart"));
   await request(nemesis, name, leader);
   if (random.happens(sometimes)) await spread(nemesis, nemesis.pickGroup(leader));
   await nemesis.beginMove();
 }
 
-function listTasks(may: Permission): TaskName[] {
+export function listTasks(may: Permission): TaskName[] {
   const tasks: TaskName[] = ["stay"];
-  if (!may("tasks")) return tasks;
   if (may("read")) tasks.push("read");
   if (may("transfer")) tasks.push("transfer");
   if (may("add") || may("remove")) tasks.push("change");

@@ -11,6 +11,7 @@ import {
   deliverRareMessages,
   flush,
   followAnswers,
+  spread,
   spreadAndPump,
   watchCommits,
 } from "./deliveries.ts";
@@ -20,7 +21,7 @@ import type { Prefix } from "./guide.ts";
 import type { Nemesis } from "./nemesis.ts";
 import { comeBack, interrupt, leaveBehind, pileUp, straggle, usurp } from "./plots.ts";
 import type { MoveName } from "./profile.ts";
-import { drawRequest, request } from "./requests.ts";
+import { drawRequest, relieve, request } from "./requests.ts";
 
 /** Three voters find most bugs soonest. Some need four or five. */
 const defaultSizes: readonly number[] = [3, 3, 3, 3, 3, 3, 3, 3, 5, 5, 5, 5, 4, 4, 2, 1];
@@ -50,9 +51,11 @@ export function drawSetup(random: Random, sizes = defaultSizes, hasSpares: boole
 /** Takes the steps of a prefix if there is one, then random moves, and then perhaps a recovery. */
 export async function takeMoves(nemesis: Nemesis, prefix: Prefix | null): Promise<void> {
   const { random } = nemesis;
-  if (nemesis.may("chase")) nemesis.chase = new Chaser(nemesis).chase;
+  nemesis.chase = new Chaser(nemesis).chase;
 
   if (prefix === null) {
+    for (const id of nemesis.members)
+      if (random.happens(nemesis.profile.slowMember)) await nemesis.act("stall", id);
     for (let left = random.drawInteger(4); left > 0; left -= 1) await leaveTail(nemesis);
   } else {
     await resume(nemesis, prefix);
@@ -64,18 +67,30 @@ export async function takeMoves(nemesis: Nemesis, prefix: Prefix | null): Promis
     await chaseRead(nemesis);
     await takeMove(nemesis, random.pick(nemesis.profile.moves));
     await nemesis.chase();
+    await relieveStalled(nemesis);
     if (await recoverIfUnusual(nemesis)) return;
   }
   if (random.happens(recoveredPercent)) await recoverWithTasks(nemesis);
 }
 
+/** A member that waits for its disk takes no part in the moves, so most such stalls must soon end. */
+async function relieveStalled(nemesis: Nemesis): Promise<void> {
+  const { run, random, profile } = nemesis;
+  for (const member of [...run.stalled]) {
+    if (!random.happens(profile.slowJobs.includes("write") ? sometimes : rarely / 2)) continue;
+    await relieve(nemesis, member);
+    await spread(nemesis, nemesis.pickGroup(member));
+  }
+}
+
 /** Repeats a prefix unless the run has opened with it, and follows up its last step, which is the unusual one. */
 async function resume(nemesis: Nemesis, { steps, length }: Prefix): Promise<void> {
   const { run, random } = nemesis;
+  nemesis.ingredients.push("random/resume");
   for (let i = run.steps.length; i < length; i += 1) await run.take(steps[i]!, "similar");
   nemesis.moveStart = run.nextStepId - random.pick([1, 1, 10]);
 
-  if (nemesis.may("rare") && random.happens(rarely)) return deliverRareMessages(nemesis);
+  if (nemesis.may("random/rare") && random.happens(rarely)) return deliverRareMessages(nemesis);
   const { member, message } = steps[length - 1]!;
   if (!nemesis.isStream && random.happens(sometimes)) await followAnswers(nemesis, message?.from);
   else if (random.happens(usually))
@@ -84,6 +99,7 @@ async function resume(nemesis: Nemesis, { steps, length }: Prefix): Promise<void
 
 async function takeMove(nemesis: Nemesis, move: MoveName): Promise<void> {
   const { random, members } = nemesis;
+  nemesis.ingredients.push(`random/${move}`);
   if (move === "tails") return leaveTail(nemesis);
   if (move === "duel") return duel(nemesis);
   if (move === "contest") return contest(nemesis);

@@ -3,7 +3,7 @@
 import type { StepOp } from "#checker/adapters/run/schedule.ts";
 import { sometimes } from "#checker/methods/random.ts";
 import type { Nemesis } from "./nemesis.ts";
-import { isRequest, type RequestName } from "./profile.ts";
+import { isRequest, type ChangeName, type RequestName } from "./profile.ts";
 
 /** The largest burst fills a window of unanswered appends. */
 const writesPerRequest = [1, 1, 1, 1, 1, 1, 2, 2, 2, 4, 4, 10];
@@ -12,6 +12,8 @@ export async function request(nemesis: Nemesis, name: RequestName, member: numbe
   const { run, random } = nemesis;
   switch (name) {
     case "propose":
+      if (!run.stalled.has(member) && random.happens(nemesis.profile.stall))
+        await nemesis.act("stall", member);
       for (let left = random.pick(writesPerRequest); left > 0; left -= 1)
         await nemesis.act("propose", member, run.nextRequest);
       return;
@@ -22,8 +24,9 @@ export async function request(nemesis: Nemesis, name: RequestName, member: numbe
     case "transfer":
       return nemesis.act("transfer", member, random.pick(run.members));
     case "stall":
-      return nemesis.act(run.stalled.has(member) ? "sync" : "stall", member);
+      return run.stalled.has(member) ? relieve(nemesis, member) : nemesis.act("stall", member);
     case "add":
+    case "addLearner":
     case "remove":
       // One change at a time is safe, so the library must refuse or postpone a second one.
       for (let left = random.pick([1, 2, 2]); left > 0; left -= 1)
@@ -36,12 +39,21 @@ export async function request(nemesis: Nemesis, name: RequestName, member: numbe
   }
 }
 
+/** Ends one of the jobs that a stalled member waits for, or the whole stall. */
+export async function relieve(nemesis: Nemesis, member: number): Promise<void> {
+  const { run, random, profile } = nemesis;
+  const { jobs } = run.states[member]!;
+  if (jobs.length === 0 || !nemesis.may("finish") || random.happens(sometimes))
+    return nemesis.act("sync", member);
+
+  const job = random.pick(jobs);
+  const fails = job.canFail && random.happens(profile.failure);
+  await nemesis.endJob(member, job, fails ? "fail" : "finish");
+  if (run.states[member]!.isStopped) await nemesis.act("restart", member);
+}
+
 /** One of the first voters always stays. A removed member returns only if the adapter lists "rejoin". */
-async function changeMembers(
-  nemesis: Nemesis,
-  op: "add" | "remove",
-  member: number,
-): Promise<void> {
+async function changeMembers(nemesis: Nemesis, op: ChangeName, member: number): Promise<void> {
   const { run, random, may } = nemesis;
   const voters = run.votersOf(member);
   const isFirstVoter = (id: number): boolean => id <= run.setup.voters;
@@ -49,10 +61,16 @@ async function changeMembers(
     run.removed.has(id) ? may("rejoin") : !isFirstVoter(id);
   const staying = run.members.filter((id) => isFirstVoter(id) && !run.removed.has(id));
 
-  const possible =
-    op === "add"
-      ? run.members.filter((id) => !voters.includes(id) && mayJoin(id))
-      : voters.filter((id) => staying.some((other) => other !== id));
+  const { learners = [] } = run.states[member]!;
+  const outsiders = run.members.filter((id) => !voters.includes(id) && mayJoin(id));
+  const possible = {
+    add: outsiders,
+    addLearner: outsiders.filter((id) => !learners.includes(id)),
+    remove: run.members.filter(
+      (id) =>
+        (voters.includes(id) || learners.includes(id)) && staying.some((other) => other !== id),
+    ),
+  }[op];
   if (possible.length === 0) return;
 
   const target = pickTarget(nemesis, possible, member);

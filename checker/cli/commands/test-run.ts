@@ -16,7 +16,7 @@ import { FailureFiles } from "#checker/adapters/report/failure-files.ts";
 import { formatTestJunit } from "#checker/adapters/report/junit.ts";
 import { renderTestPage } from "#checker/adapters/report/page.tsx";
 import type { TestReport } from "#checker/adapters/report/schema.ts";
-import { removableNames } from "#checker/adapters/search/profile.ts";
+import { removableNames } from "#checker/adapters/search/permission.ts";
 import {
   searchAdapter,
   unlimitedSteps,
@@ -117,7 +117,7 @@ function readSearchFlags(flags: TestFlags) {
     known: readSavedFiles(known),
     maxRounds,
     members: members?.map(parseSize),
-    without: parseNames("--without", "move", without, removableNames),
+    without: parseNames("--without", "name", without, removableNames),
     jobs: jobs ?? Math.min(availableParallelism(), maxDefaultJobs),
     stopsAtFirst: first === true,
   };

@@ -81,7 +81,7 @@ test.for([
   ["--members 6", "--members 6: expected numbers from 1 to 5."],
   ["--skip Recovers", '--skip: unknown property "Recovers"'],
   ["--skip ElectionRounds", "only --max-rounds checks that"],
-  ["--without restarts", '--without: unknown move "restarts"'],
+  ["--without restarts", '--without: unknown name "restarts"'],
   ["--without compact", "--without compact has no effect, since the adapter does not list it."],
   ["--max-rounds 3", '--max-rounds needs the field "term"'],
   ["--jobs 65", "--jobs 65: expected at most 64."],

@@ -117,6 +117,6 @@ slowTest("a follower that returns deposes a leader without PreVote", async () =>
 });
 
 test("a search in which no write was applied is unknown", async () => {
-  const report = await searchToy("--steps 10");
+  const report = await searchToy("--steps 10 --members 3");
   expect(report).toMatchObject({ code: 3, answer: "unknown", steps: 10 });
 });

@@ -1,13 +1,21 @@
-/** Measures `quorate test`: its speed with the adapter for etcd's library, and how soon it finds each bug. */
+/**
+ * Measures `quorate test`: its speed with the adapter for etcd's library, how soon it finds each bug, and
+ * how much longer that takes without one of its moves or faults.
+ */
 
 import { spawnSync } from "node:child_process";
 import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
+import { uniq } from "es-toolkit";
+
+import type { Run } from "#checker/adapters/run/run.ts";
+import type { Ingredient } from "#checker/adapters/search/permission.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import { bundledCliCommand } from "#test/support/processes.ts";
 import { buildEtcdAdapter, buildPlantedAdapter } from "#test/tools/adapters/build.ts";
+import { neededBy } from "#test/tools/adapters/needed-by.ts";
 import { plantedBugs } from "#test/tools/adapters/planted-bugs.ts";
 import { modelCommand, searchCommand } from "#test/tools/adapters/search.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
@@ -22,6 +30,7 @@ export interface AdapterBenchmarkOptions {
 export const listAdapterBenchmarks = (): string[] => [
   "speed",
   ...Object.keys(plantedBugs).map((bug) => `planted/${bug}`),
+  ...Object.keys(neededBy).map((ingredient) => `without/${ingredient}`),
   ...listBrokenVariants().map(({ name }) => `model/${name}`),
 ];
 
@@ -34,12 +43,18 @@ export async function measureAdapters(
     if (names.includes("speed")) measureSpeed(buildEtcdAdapter(directory), options.steps);
 
     const bugs = Object.keys(plantedBugs).filter((bug) => names.includes(`planted/${bug}`));
-    if (bugs.length > 0) {
+    const ingredients = (Object.keys(neededBy) as Ingredient[]).filter((ingredient) =>
+      names.includes(`without/${ingredient}`),
+    );
+    if (bugs.length + ingredients.length > 0) {
       const adapter = buildPlantedAdapter(directory);
-      await measureFinds(
-        bugs.map((bug) => [bug, ["env", `BUG=${bug}`, adapter]]),
-        options,
-      );
+      const plant = (bug: string): string[] => ["env", `BUG=${bug}`, adapter];
+      if (bugs.length > 0)
+        await measureFinds(
+          bugs.map((bug) => [bug, plant(bug)]),
+          options,
+        );
+      if (ingredients.length > 0) await measureNeeds(ingredients, plant, options);
     }
 
     const variants = listBrokenVariants().filter(({ name }) => names.includes(`model/${name}`));
@@ -77,13 +92,19 @@ async function measureFinds(
   commands: readonly (readonly [name: string, command: string[]])[],
   { seeds, steps }: AdapterBenchmarkOptions,
 ): Promise<void> {
-  const printRow = startTable({ bug: 52, seed: 4, "found after": 11, property: 24 });
+  const printRow = startTable({
+    bug: 52,
+    seed: 4,
+    "found after": 11,
+    property: 24,
+    "found by": 40,
+  });
   let finds = 0;
   for (const seed of seeds) {
     for (const [name, command] of commands) {
       const find = await findFirstFailure(command, seed, steps);
       if (find.foundAfter !== null) finds += 1;
-      printRow([name, seed, find.foundAfter ?? "", find.detail]);
+      printRow([name, seed, find.foundAfter ?? "", find.detail, find.foundBy.join(", ")]);
     }
   }
   console.log(
@@ -91,19 +112,46 @@ async function measureFinds(
   );
 }
 
+/** An empty cell means that the steps were not enough. */
+async function measureNeeds(
+  ingredients: readonly Ingredient[],
+  plant: (bug: string) => string[],
+  { seeds, steps }: AdapterBenchmarkOptions,
+): Promise<void> {
+  const printRow = startTable({ "move or fault": 20, bug: 32, seed: 4, with: 9, without: 9 });
+  for (const ingredient of ingredients) {
+    const bug = neededBy[ingredient]!;
+    for (const seed of seeds) {
+      const usual = await findFirstFailure(plant(bug), seed, steps);
+      const lacking = await findFirstFailure(plant(bug), seed, steps, [ingredient]);
+      printRow([ingredient, bug, seed, usual.foundAfter ?? "", lacking.foundAfter ?? ""]);
+    }
+  }
+}
+
 /** Both adapters are deterministic, so this spares the time that confirming and shrinking would take. */
-async function findFirstFailure(command: readonly string[], seed: number, steps: number) {
+export async function findFirstFailure(
+  command: readonly string[],
+  seed: number,
+  steps: number,
+  without: readonly Ingredient[] = [],
+) {
+  const origins = new WeakMap<Run, readonly Ingredient[]>();
+  const onRun = (run: Run, ingredients: readonly Ingredient[]) => origins.set(run, ingredients);
   let isFound = false;
   const limits = new Limits({ hasEnded: () => isFound });
   try {
     const onFailure = () => void (isFound = true);
-    const [failure] = (await searchCommand(command, { seed, steps, limits, onFailure })).failures;
+    const [failure] = (
+      await searchCommand(command, { seed, steps, without, limits, onFailure, onRun })
+    ).failures;
     return {
       foundAfter: failure?.foundAfter ?? null,
       detail: failure?.run.violation!.property ?? "",
+      foundBy: uniq((failure && origins.get(failure.run)) ?? []),
     };
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
-    return { foundAfter: null, detail: error.message.split("\n")[0]! };
+    return { foundAfter: null, detail: error.message.split("\n")[0]!, foundBy: [] };
   }
 }

@@ -1,0 +1,47 @@
+/** Says which faults, requests and parts of the search are in use, given the adapter's `ops` and `--without`. */
+
+import { optionalOps, type Hello, type OptionalOp } from "#checker/adapters/protocol/schema.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
+
+/** What `--without` takes besides the adapter's `ops`, and what a screen calls it. */
+export const removableParts = {
+  restart: "restarts",
+  late: "late and duplicated messages",
+  sweep: "the sweep",
+  random: "random runs",
+} as const;
+
+/** An adapter that is not told of a broken connection would be blamed for the lost messages. */
+const removableOps = optionalOps.filter((op) => op !== "disconnect");
+
+export type RemovableName = keyof typeof removableParts | OptionalOp;
+export const removableNames = [...Object.keys(removableParts), ...removableOps] as RemovableName[];
+
+/** The benchmark also leaves out single moves of the random runs and faults of the sweep, to see what needs them. */
+export type Ingredient = RemovableName | `random/${string}` | `sweep/${string}`;
+
+export type Permission = (name: Ingredient) => boolean;
+
+/** Each of these is useless without the others that it names. A member may stop after a failed job. */
+const prerequisites: Partial<Record<Ingredient, readonly Ingredient[]>> = {
+  rejoin: ["add", "remove"],
+  finish: ["stall"],
+  fail: ["stall", "restart"],
+};
+
+/** @throws UsageError if `without` names something that the adapter lacks anyway, or leaves nothing to do. */
+export function createPermission({ ops }: Hello, without: readonly Ingredient[]): Permission {
+  const lacking = optionalOps.filter((op) => !ops?.includes(op));
+  const needless = lacking.find((op) => without.includes(op));
+  if (needless !== undefined)
+    throw new UsageError(
+      `--without ${needless} has no effect, since the adapter does not list it.`,
+    );
+  if (without.includes("sweep") && without.includes("random"))
+    throw new UsageError("--without sweep,random leaves nothing to search.");
+
+  const excluded = new Set([...without, ...lacking]);
+  for (const [name, needs] of Object.entries(prerequisites))
+    if (needs?.some((need) => excluded.has(need))) excluded.add(name as Ingredient);
+  return (name) => !excluded.has(name);
+}

@@ -1,0 +1,208 @@
+/**
+ * Follows one run of the sweep. It names each step of the scenario, notes which faults could strike there, and
+ * strikes with the one that it was given. For example:
+ *
+ *     propose>1 #1, write>1 #1, Append 1>2 #1, write>2 #1, Append 1>3 #1, …
+ *
+ * Such a name is a *moment*. Names, unlike numbers, mostly mean the same with other options of the library, and if
+ * its threads run in another order. So each run can draw new options, and none is spent on scouting.
+ */
+
+import { Chaser } from "#checker/adapters/search/chases.ts";
+import type { StepInput } from "#checker/adapters/search/nemesis.ts";
+import { sometimes } from "#checker/methods/random.ts";
+import {
+  listPossibleFaults,
+  sweepFaults,
+  type ScenarioStep,
+  type SequelName,
+  type SweepFaultName,
+} from "./faults.ts";
+import type { Stage } from "./stage.ts";
+
+/** One way in which a fault can strike. */
+export interface SweepPoint {
+  readonly moment: string;
+  readonly fault: SweepFaultName;
+  readonly victim: number;
+  readonly sequel?: Sequel;
+}
+
+/** Ends a lasting fault after this many further steps that concern its victim. */
+interface Sequel {
+  readonly name: SequelName;
+  readonly after: number;
+}
+
+/** Later steps of one kind, such as heartbeats or the pieces of a snapshot, are moments only if they change a member. */
+const maxRepetitions = 4;
+/** The most steps before a sequel, in the scenario and again in the ending. */
+const maxSequelSteps = 6;
+const maxStepsBetweenFaults = 30;
+
+export class Director {
+  /** The points that this run has passed. */
+  readonly points: SweepPoint[] = [];
+
+  readonly #faults: readonly SweepFaultName[];
+  /** The sequel that is still to come. */
+  #sequel: Sequel | undefined;
+  #hasHadSequel = false;
+  #hasStruckTwice = false;
+  #sequelSteps = 0;
+  #stepsToSecondFault = Infinity;
+  #isInEnding = false;
+  /** The number of steps that have changed some member's state. */
+  #version = 0;
+  readonly #counts = new Map<string, number>();
+  readonly #seen = new Set<string>();
+
+  /** @param strikesTwice - Whether a random fault follows that of the point. */
+  constructor(
+    private readonly stage: Stage,
+    readonly point: SweepPoint | null,
+    private readonly strikesTwice: boolean,
+  ) {
+    this.#faults = listPossibleFaults(stage.may);
+    this.#sequel = point?.sequel;
+  }
+
+  /** Whether all that the point names has happened. */
+  get hasTriedPoint(): boolean {
+    return this.stage.hasStruck && (this.point!.sequel === undefined || this.#hasHadSequel);
+  }
+
+  /** Members that list their jobs are stalled, so that the end of each job is a moment too. */
+  async beginScenario(): Promise<void> {
+    const { stage } = this;
+    if (stage.may("finish")) for (const member of stage.members) await stage.act("stall", member);
+    stage.direct = this.#direct;
+  }
+
+  /** The steps of an ending differ from run to run, so a sequel there is drawn. */
+  async beginEnding(): Promise<void> {
+    const { stage } = this;
+    const { run, random } = stage;
+    this.#isInEnding = true;
+    this.#sequel = undefined;
+    const sequels = this.#listSequels();
+    if (sequels.length > 0 && !this.point!.sequel && random.happens(sometimes)) {
+      const after = this.#sequelSteps + 1 + random.drawInteger(2 * maxSequelSteps);
+      this.#sequel = { name: random.pick(sequels), after };
+    }
+
+    for (const id of stage.members) {
+      const { jobs, isStopped } = run.states[id]!;
+      const isIdle = stage.may("finish") && jobs.length === 0 && this.#stepsToSecondFault < 0;
+      if (isStopped) await stage.act("restart", id);
+      else if (isIdle) await stage.act("sync", id);
+    }
+  }
+
+  readonly #direct = async (input: StepInput, take: () => Promise<void>): Promise<void> => {
+    const kind = nameInput(input);
+    const count = (this.#counts.get(kind) ?? 0) + 1;
+    const moment = `${kind} #${count}`;
+    const due = this.#findDuePoint(moment, input);
+    const when = due && sweepFaults[due.fault].when;
+
+    if (when === "before" || when === "instead") await this.#strike(due!, input);
+    if (when === "instead") return;
+    const step = await this.#observe(input, take);
+    // An idle tick is no step of the scenario.
+    if (!step.hasEffect && !step.message && !step.job) return;
+
+    this.#counts.set(kind, count);
+    if (
+      !this.stage.hasStruck &&
+      (step.changes || count <= maxRepetitions) &&
+      this.#isNew(kind, step)
+    )
+      this.points.push(...this.#listPoints(moment, step));
+    if (step.changes) this.#version += 1;
+
+    if (when === "after") await this.#strike(due!, input);
+    else await this.#followFault(step);
+  };
+
+  async #observe(input: StepInput, take: () => Promise<void>): Promise<ScenarioStep> {
+    const { states, network, observations } = this.stage.run;
+    const [before, sent] = [states[input.member], network.sent.length];
+    await take();
+    const changes = states[input.member] !== before;
+    const answersClient = Object.keys(observations.at(-1)!.clientEvents).length > 0;
+    return { ...input, changes, hasEffect: changes || answersClient || network.sent.length > sent };
+  }
+
+  #findDuePoint(moment: string, input: StepInput): SweepPoint | undefined {
+    if (!this.stage.hasStruck) return this.point?.moment === moment ? this.point : undefined;
+    if (input.op === "tick" || this.#stepsToSecondFault-- !== 0) return undefined;
+    return this.stage.random.pick(
+      this.#listPoints(moment, { ...input, changes: true, hasEffect: true }),
+    );
+  }
+
+  /** A step is a repetition if it has come as far in its chain of answers before, and no member has changed since. */
+  #isNew(kind: string, { message, hasEffect }: ScenarioStep): boolean {
+    let depth = 0;
+    for (let cause = message; cause !== undefined; cause = cause.answers) depth += 1;
+    const { size } = this.#seen;
+    return this.#seen.add(`${kind} ${depth} ${hasEffect} ${this.#version}`).size > size;
+  }
+
+  #listPoints(moment: string, step: ScenarioStep): SweepPoint[] {
+    return this.#faults.flatMap((fault) =>
+      sweepFaults[fault].listVictims(step, this.stage).map((victim) => ({ moment, fault, victim })),
+    );
+  }
+
+  #listSequels(): SequelName[] {
+    if (!this.stage.hasStruck || this.#hasHadSequel) return [];
+    const { sequels = [] } = sweepFaults[this.point!.fault];
+    return sequels.filter((name) => name !== "crash" || this.stage.may("restart"));
+  }
+
+  /** While a fault lasts, each step of its victim, and each that shows what the victim has sent, may be its last. */
+  async #followFault({ member, message, hasEffect }: ScenarioStep): Promise<void> {
+    const { stage, point } = this;
+    const sequels = this.#listSequels();
+    if (sequels.length === 0 || !hasEffect) return;
+    if (member !== point!.victim && message?.from !== point!.victim) return;
+
+    const after = (this.#sequelSteps += 1);
+    if (!this.#isInEnding && !this.#hasStruckTwice && after <= maxSequelSteps) {
+      // A release commutes with the steps of the others.
+      const fitting = sequels.filter((name) => name === "crash" || member === point!.victim);
+      this.points.push(...fitting.map((name) => ({ ...point!, sequel: { name, after } })));
+    }
+    if (after !== this.#sequel?.after) return;
+
+    this.#hasHadSequel = true;
+    stage.ingredients.push(`sweep/${this.#sequel.name} later`);
+    if (this.#sequel.name === "crash") return stage.crash(point!.victim);
+    await stage.releaseMessages();
+    await stage.releaseJobs();
+  }
+
+  async #strike({ fault, victim }: SweepPoint, input: StepInput): Promise<void> {
+    const { stage } = this;
+    this.#hasStruckTwice = stage.hasStruck;
+    if (!stage.hasStruck) {
+      stage.chase = new Chaser(stage).chase;
+      this.#stepsToSecondFault = this.strikesTwice
+        ? stage.random.drawInteger(maxStepsBetweenFaults)
+        : -1;
+    }
+    stage.hasStruck = true;
+    stage.ingredients.push(`sweep/${fault}`);
+
+    // The steps of a fault are no moments.
+    stage.direct = null;
+    await sweepFaults[fault].strike(stage, victim, input);
+    stage.direct = this.#direct;
+  }
+}
+
+function nameInput({ op, member, message, job }: StepInput): string {
+  return `${message ? `${message.type} ${message.from}` : (job?.kind ?? op)}>${member}`;
+}

@@ -1,0 +1,131 @@
+/**
+ * Shows whether a fault has done harm. A member that has lost an acknowledged entry looks healthy until it is
+ * elected, or votes. So after its scenario, each run has one of a few *endings*, and then a recovery.
+ */
+
+import { drawSeed } from "#checker/adapters/run/calm-cluster.ts";
+import { recover } from "#checker/adapters/run/recovery.ts";
+import type { TaskName } from "#checker/adapters/run/schedule.ts";
+import { write } from "#checker/adapters/search/chases.ts";
+import { flush } from "#checker/adapters/search/deliveries.ts";
+import { campaign, prepare } from "#checker/adapters/search/elections.ts";
+import { listTasks } from "#checker/adapters/search/endings.ts";
+import { request } from "#checker/adapters/search/requests.ts";
+import { rarely, sometimes } from "#checker/methods/random.ts";
+import { leaderOf, settle, type SweepScenario } from "./scenarios.ts";
+import type { Stage } from "./stage.ts";
+
+/** Returns the leader, and then the members that it reaches, or null if there is none. */
+type LeaderChoice = (stage: Stage, victim: number) => Promise<readonly number[] | null>;
+
+export type Ending = readonly LeaderChoice[];
+
+/** Who leads after the scenario, and serves clients. The first matters because writes and elections mend much. */
+export const endings: readonly Ending[] = [
+  [],
+  [keepLeader],
+  [electVictim],
+  [electRival],
+  [electRival, electVictim],
+];
+
+export async function takeEnding(
+  stage: Stage,
+  scenario: SweepScenario,
+  ending: Ending,
+  victim: number,
+): Promise<void> {
+  for (const [i, chooseLeader] of ending.entries()) {
+    const quorum = await chooseLeader(stage, victim);
+    if (quorum === null) continue;
+    // A rival that is replaced at once leaves entries that were never committed.
+    if (i === ending.length - 1) await serveClients(stage, scenario, quorum);
+    else if (stage.random.happens(sometimes)) await write(stage, quorum);
+  }
+
+  await stage.reconnect();
+  if (stage.may("late")) stage.moveStart = 0;
+  await stage.releaseMessages();
+  await flush(stage, stage.members);
+  await stage.releaseJobs();
+  await flush(stage, stage.members);
+}
+
+/** Demands a recovery, mostly with the kind of request that the fault has disturbed. */
+export function recoverFromScenario(stage: Stage, { needs }: SweepScenario): Promise<void> {
+  const { run, random } = stage;
+  const related = needs.flatMap((op) => tasksByOp[op] ?? []).slice(0, 1);
+  const tasks = random.happens(rarely) ? [random.pick(listTasks(stage.may))] : related;
+  const mayStayDown = run.needsOnlyMajority && run.setup.voters >= 3 && random.happens(rarely);
+  const down = mayStayDown ? [1 + random.drawInteger(run.setup.voters)] : [];
+  return recover(run, { seed: drawSeed(random), down, tasks });
+}
+
+const tasksByOp: Partial<Record<SweepScenario["needs"][number], TaskName>> = {
+  read: "read",
+  transfer: "transfer",
+  add: "change",
+  remove: "change",
+};
+
+async function keepLeader(stage: Stage, victim: number): ReturnType<LeaderChoice> {
+  const leader = stage.findNewestLeader();
+  return leader === undefined ? electRival(stage, victim) : [leader, ...stage.members];
+}
+
+/** The victim may have lost something, so those who could tell it so are not asked. */
+async function electVictim(stage: Stage, victim: number): ReturnType<LeaderChoice> {
+  await stage.reconnect();
+  if (!stage.couldWin(victim) && stage.random.happens(sometimes)) {
+    await stage.beginMove();
+    await settle(stage);
+  }
+  return electAmong(stage, victim, (id) => stage.isAhead(id, victim));
+}
+
+/** Elects the member with the worst log that can win, if possible without the victim. */
+async function electRival(stage: Stage, victim: number): ReturnType<LeaderChoice> {
+  const others = stage.random.shuffle(
+    stage.members.filter((id) => id !== victim && !stage.isLeader(id)),
+  );
+  others.sort((a, b) => Number(stage.isAhead(a, b)) - Number(stage.isAhead(b, a)));
+  const rival =
+    others.find((id) => stage.couldWin(id, [victim])) ??
+    others.find((id) => stage.run.votersOf(id).includes(id));
+  if (rival === undefined) return null;
+  return electAmong(stage, rival, (id) => id === victim || stage.isAhead(id, rival));
+}
+
+async function electAmong(
+  stage: Stage,
+  candidate: number,
+  isShunned: (id: number) => boolean,
+): ReturnType<LeaderChoice> {
+  const quorum = stage.pickQuorum(candidate, isShunned);
+  if (quorum.some((id) => stage.isCutOff(id))) await stage.reconnect();
+  if (stage.findNewestLeader() === candidate) return quorum;
+
+  await prepare(stage, candidate);
+  const attempts = stage.couldWin(candidate) ? 3 : 1;
+  return (await campaign(stage, candidate, quorum, attempts)) ? quorum : null;
+}
+
+/** Clients turn to the new leader at once, and then to the old ones. */
+async function serveClients(
+  stage: Stage,
+  { needs }: SweepScenario,
+  quorum: readonly number[],
+): Promise<void> {
+  const { run, random } = stage;
+  const leader = quorum[0]!;
+  if (stage.may("read")) await request(stage, "read", leader);
+  const change = needs.find((op) => op === "add" || op === "remove");
+  if (change !== undefined && random.happens(sometimes)) await request(stage, change, leader);
+  if (random.happens(rarely)) return stage.act("propose", leader, run.nextRequest);
+
+  await write(stage, quorum);
+  if (random.happens(sometimes)) await flush(stage, quorum);
+  if (stage.may("compact") && random.happens(rarely)) await stage.act("compact", leaderOf(stage));
+  for (const old of stage.listLeaders().filter((id) => id !== leader))
+    await stage.act(stage.may("read") ? "read" : "propose", old, run.nextRequest);
+}

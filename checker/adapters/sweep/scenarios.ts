@@ -1,0 +1,181 @@
+/** The short scenarios of a calm cluster through which the sweep goes. */
+
+import { hasOpenEntry } from "#checker/adapters/run/member-state.ts";
+import { flush, passTime } from "#checker/adapters/search/deliveries.ts";
+import { campaign, raiseTerm } from "#checker/adapters/search/elections.ts";
+import type { RemovableName } from "#checker/adapters/search/permission.ts";
+import type { ChangeName } from "#checker/adapters/search/profile.ts";
+import type { Stage } from "./stage.ts";
+
+/** Returns whether it has reached its goal. */
+export type Act = (stage: Stage) => Promise<boolean>;
+
+export interface SweepScenario {
+  readonly name: string;
+  /** The numbers of voters. */
+  readonly sizes: readonly number[];
+  readonly needs: readonly RemovableName[];
+  /** No fault strikes here. */
+  readonly prologue: readonly Act[];
+  readonly acts: readonly Act[];
+}
+
+/** Takes every act, even after one has missed its goal. Returns whether none has. */
+export async function takeActs(stage: Stage, acts: readonly Act[]): Promise<boolean> {
+  let areReached = true;
+  for (const act of acts) if (!(await act(stage))) areReached = false;
+  return areReached;
+}
+
+const patienceTimeouts = 3;
+/** After a fault, a scenario may never reach its goal. */
+const ticksAfterFault = 2;
+
+export const leaderOf = (stage: Stage): number => stage.findNewestLeader() ?? 1;
+const lastVoterOf = ({ run }: Stage): number => run.setup.voters;
+const spareOf = ({ run }: Stage): number => run.setup.voters + 1;
+
+/** Lets messages arrive, and time pass, until a goal is reached and the leader's followers agree with it. */
+export async function settle(stage: Stage, isReached = (): boolean => true): Promise<boolean> {
+  await flush(stage, stage.members);
+  for (let left = patienceTimeouts * stage.electionTicks; left > 0; left -= 1) {
+    if (isSettled(stage) && isReached()) return true;
+    if (stage.hasStruck) left = Math.min(left, ticksAfterFault);
+    await passTime(stage, stage.listReachable(), 1);
+  }
+  return false;
+}
+
+function isSettled(stage: Stage): boolean {
+  const { states } = stage.run;
+  const leader = states[leaderOf(stage)]!;
+  const followers = [...stage.run.votersOf(leaderOf(stage)), ...(leader.learners ?? [])];
+  const agrees = (id: number): boolean =>
+    states[id]!.commit === leader.commit && states[id]!.applied.length === leader.applied.length;
+  const reachable = stage.listReachable().filter((id) => followers.includes(id));
+  return leader.isLeader && !hasOpenEntry(leader) && reachable.every(agrees);
+}
+
+const elect =
+  (member: number): Act =>
+  async (stage) => {
+    await campaign(stage, member, stage.listReachable(), 3);
+    return settle(stage);
+  };
+
+const contest: Act = async (stage) => {
+  for (const rival of [1, 2]) await raiseTerm(stage, rival, stage.members.slice(2));
+  return settle(stage);
+};
+
+const restartAll: Act = async (stage) => {
+  await stage.restartAll();
+  return true;
+};
+
+/** Makes a request of the leader, and does not wait for it. */
+const ask =
+  (op: "propose" | "compact" | ChangeName, pick?: (stage: Stage) => number): Act =>
+  async (stage) => {
+    await stage.act(op, leaderOf(stage), op === "propose" ? stage.run.nextRequest : pick?.(stage));
+    return true;
+  };
+
+const propose = ask("propose");
+
+const commit: Act = async (stage) => {
+  const { clients, nextRequest } = stage.run;
+  await propose(stage);
+  return settle(stage, () => clients.chosen.includes(nextRequest));
+};
+
+const read: Act = async (stage) => {
+  const { clients, nextRequest } = stage.run;
+  await stage.act("read", leaderOf(stage), nextRequest);
+  return settle(stage, () => clients.lastAnsweredRead >= nextRequest);
+};
+
+const transfer: Act = async (stage) => {
+  await stage.act("transfer", leaderOf(stage), lastVoterOf(stage));
+  return settle(stage, () => stage.isLeader(lastVoterOf(stage)));
+};
+
+/** Only a log that is reported can show that a snapshot was not taken. */
+const compact: Act = async (stage) => {
+  const [leader, { states }] = [leaderOf(stage), stage.run];
+  const { log } = states[leader]!;
+  await stage.act("compact", leader);
+  const isCompacted = (): boolean => !log || states[leader]!.log?.first !== log.first;
+  return isCompacted() || settle(stage, isCompacted);
+};
+
+const change =
+  (op: ChangeName, pick: (stage: Stage) => number): Act =>
+  async (stage) => {
+    const target = pick(stage);
+    await stage.act(op, leaderOf(stage), target);
+    return settle(stage, () => {
+      const { voters = [], outgoing = [], learners = [] } = stage.run.states[leaderOf(stage)]!;
+      if (outgoing.length > 0) return false;
+      if (op === "remove") return !voters.includes(target) && !learners.includes(target);
+      return voters.includes(target) || (op === "addLearner" && learners.includes(target));
+    });
+  };
+
+const without =
+  (pick: number | ((stage: Stage) => number), ...acts: Act[]): Act =>
+  async (stage) => {
+    stage.cutOff(typeof pick === "number" ? pick : pick(stage), "lost");
+    const areReached = await takeActs(stage, acts);
+    await stage.reconnect();
+    return areReached;
+  };
+
+const join = change("add", spareOf);
+const joinAsLearner = change("addLearner", spareOf);
+const leave = change("remove", lastVoterOf);
+const catchUp: Act = (stage) => settle(stage);
+
+const calm = [elect(1), commit];
+const hasLearner = [...calm, joinAsLearner];
+const lagging = [...calm, without(3, commit, commit)];
+const replaceLeader = without(1, elect(2), commit);
+const diverged = [...calm, propose, propose, replaceLeader];
+const changeIsLost = [...calm, ask("remove", lastVoterOf), replaceLeader];
+
+type Row = [string, number[], RemovableName[], Act[], Act[]];
+
+// prettier-ignore
+const rows: Row[] = [
+  // Name                          Voters        Needs                             Prologue, and acts
+  ["the first election",           [1, 2, 3],    [],                               [], [elect(1)]],
+  ["two candidates",               [3, 5],       [],                               [], [contest]],
+  ["a new leader",                 [2, 3],       [],                               calm, [elect(2)]],
+  ["an election after an outage",  [1, 3],       ["restart"],                      [...calm, restartAll], [elect(1)]],
+  ["a write",                      [1, 2, 3, 5], [],                               calm, [commit]],
+  ["two writes",                   [1, 3],       [],                               calm, [propose, commit]],
+  ["a read",                       [1, 2, 3],    ["read"],                         calm, [read]],
+  ["a transfer",                   [2, 3],       ["transfer"],                     calm, [transfer]],
+  ["a snapshot amid writes",       [1, 3],       ["compact"],                      calm, [propose, compact, commit]],
+
+  ["joining",                      [1, 2, 3],    ["add"],                          calm, [join]],
+  ["joining by snapshot",          [2],          ["add", "compact"],               [...calm, compact], [join]],
+  ["joining as a learner",         [1, 2],       ["addLearner"],                   calm, [joinAsLearner]],
+  ["a promotion",                  [1, 2],       ["addLearner", "add"],            hasLearner, [join]],
+  ["a promotion by snapshot",      [2],          ["addLearner", "add", "compact"], [...hasLearner, without(spareOf, join, compact)], [catchUp]],
+  ["removing a learner",           [1],          ["addLearner", "remove"],         hasLearner, [change("remove", spareOf)]],
+  ["removing a follower",          [2, 3, 4],    ["remove"],                       calm, [leave]],
+  ["removing the leader",          [2, 3],       ["remove"],                       calm, [change("remove", leaderOf)]],
+  ["rejoining",                    [3],          ["rejoin"],                       [...calm, leave], [change("add", lastVoterOf)]],
+
+  ["catching up",                  [3],          [],                               lagging, [catchUp]],
+  ["catching up by snapshot",      [3],          ["compact"],                      [...lagging, compact], [catchUp]],
+  ["repairing a log",              [3],          [],                               diverged, [catchUp]],
+  ["repairing a log by snapshot",  [3],          ["compact"],                      [...diverged, compact], [catchUp]],
+  ["undoing a change",             [3],          ["remove"],                       changeIsLost, [catchUp]],
+  ["undoing a change by snapshot", [3],          ["remove", "compact"],            [...changeIsLost, compact], [catchUp]],
+];
+
+export const sweepScenarios: readonly SweepScenario[] = rows.map(
+  ([name, sizes, needs, prologue, acts]) => ({ name, sizes, needs, prologue, acts }),
+);
