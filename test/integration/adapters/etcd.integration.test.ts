@@ -12,7 +12,7 @@ import type { TestReport } from "#checker/adapters/report/schema.ts";
 import { spawnQuorate } from "#test/support/processes.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
 import { extendedTest, selectBySuite } from "#test/support/suite.ts";
-import { buildEtcdAdapter, buildPlantedAdapter } from "#test/tools/adapters/build.ts";
+import { buildPlantedAdapter } from "#test/tools/adapters/build.ts";
 import { plantedBugs } from "#test/tools/adapters/planted-bugs.ts";
 import { searchCommand } from "#test/tools/adapters/search.ts";
 
@@ -21,11 +21,11 @@ afterAll(() => {
   vi.unstubAllEnvs();
   rmSync(directory, { recursive: true });
 });
-const [adapter, planted] = [buildEtcdAdapter(directory), buildPlantedAdapter(directory)];
+const planted = buildPlantedAdapter(directory);
 
-test("the unchanged library shows no violation", async (context) => {
+test("with its two stale reads mended, the library shows no violation", async (context) => {
   const steps = selectBySuite({ fast: 150_000, slow: 150_000, extended: 1_000_000 });
-  const { failures, statistics } = await searchCommand([adapter], {
+  const { failures, statistics } = await searchCommand([planted], {
     seed: getTestSeed(context),
     steps,
   });
@@ -36,8 +36,8 @@ test("the unchanged library shows no violation", async (context) => {
 
 test("a follower that returns deposes the leader only without PreVote", async (context) => {
   const search = async (flag: string) => {
-    const options = { seed: getTestSeed(context), steps: 60_000, members: [3] };
-    return (await searchCommand([adapter, flag], options)).statistics.incidents;
+    const options = { seed: getTestSeed(context), steps: 100_000, members: [3] };
+    return (await searchCommand([planted, flag], options)).statistics.incidents;
   };
   const [without, withPreVote] = [await search("-pre-vote=false"), await search("-pre-vote")];
   expect(Math.min(without.runs, withPreVote.runs)).toBeGreaterThan(0);
@@ -50,9 +50,9 @@ test("a failure replays with the bug, and not without it", async () => {
   expect(await spawnQuorate(["test", "--first", "--out", out, "--", planted], bug).ended).toBe(1);
 
   const { failures } = JSON.parse(readFileSync(join(out, "report.json"), "utf8")) as TestReport;
-  const replay = (program: string) =>
-    spawnQuorate(["replay", failures[0]!.file!, "--", program], bug);
-  expect([await replay(planted).ended, await replay(adapter).ended]).toStrictEqual([1, 0]);
+  const replay = (env: Record<string, string>) =>
+    spawnQuorate(["replay", failures[0]!.file!, "--", planted], env);
+  expect([await replay(bug).ended, await replay({ BUG: "" }).ended]).toStrictEqual([1, 0]);
 });
 
 const oneOfEachKind = [

@@ -1,4 +1,4 @@
-/** Builds the example adapter for etcd's library, with the library as it is or with the planted bugs. */
+/** Builds the adapters in Go. That for etcd's library gets the library as it is, or with the planted bugs. */
 
 import { execFileSync } from "node:child_process";
 import { chmodSync, cpSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
@@ -20,7 +20,16 @@ export function buildEtcdAdapter(directory: string): string {
   return program;
 }
 
-/** Like {@link buildEtcdAdapter}, but the program has the bug that its variable BUG names. */
+/** Builds a small Raft with goroutines and timers on the kit. */
+export function buildGoroutinesAdapter(directory: string): string {
+  const [source, program] = [join(directory, "goroutines"), join(directory, "goroutines-adapter")];
+  cpSync(join(repositoryRoot, "test/integration/adapters/goroutines"), source, { recursive: true });
+  cpSync(join(example, "kit.go"), join(source, "kit.go"));
+  go(source, "build", "-buildvcs=false", "-trimpath", "-o", program, ".");
+  return program;
+}
+
+/** Like {@link buildEtcdAdapter}, but the program has only the bug that its variable BUG names. */
 export function buildPlantedAdapter(directory: string): string {
   const [source, copy] = [join(directory, "adapter"), join(directory, "raft")];
   cpSync(example, source, { recursive: true });
@@ -39,7 +48,7 @@ export function buildPlantedAdapter(directory: string): string {
 
 function plantBugs(copy: string): void {
   for (const folder of new Set(Object.values(plantedBugs).map(([file]) => dirname(file)))) {
-    const name = folder === "." ? "raft" : folder;
+    const name = { ".": "raft", "../adapter": "main" }[folder] ?? folder;
     const source = `package ${name}\n\nimport "os"\n\nvar bug = os.Getenv("BUG")\n`;
     writeFileSync(join(copy, folder, "bug.go"), source);
   }

@@ -1,6 +1,7 @@
 /**
- * One-line bugs for a copy of etcd's library, v3.7.0. None of them is in the library itself. The moves of
- * `quorate test` were tuned on these, so they guard against regressions, and say little about other bugs.
+ * One-line bugs for a copy of etcd's library, v3.7.0. The moves of `quorate test` were tuned on these, so they
+ * guard against regressions, and say little about other bugs. A name that ends in a commit of etcd-io/raft
+ * undoes that fix. Only the two stale reads are in v3.7.0 itself, and the copy has them only if they are on.
  */
 
 /** Replaces the one occurrence of `find`. In `replacement`, `$&` is that text, and ON tests whether the bug is on. */
@@ -82,7 +83,7 @@ export const plantedBugs: Readonly<Record<string, Edit>> = {
   "campaigns-before-applying": ["raft.go", "if r.hasUnappliedConfChanges() {", "if !ON && r.hasUnappliedConfChanges() {"],
   "forwarded-change-unchecked": ["raft.go", "wantsLeaveJoint := ", "if ON && m.GetFrom() != None && m.GetFrom() != r.id { alreadyPending = false }; $&"],
   "inherited-change-off-by-one": ["raft.go", "traceBecomeLeader(r)", "if ON { r.pendingConfIndex-- }; $&"],
-  "addition-unchecked": ["raft.go", "alreadyJoint := ", "if ON && cc.AsV2().Changes[0].GetType() == pb.ConfChangeAddNode { alreadyPending = false }; $&"],
+  "addition-unchecked": ["raft.go", "alreadyJoint := ", "if c := cc.AsV2().Changes; ON && len(c) > 0 && c[0].GetType() == pb.ConfChangeAddNode { alreadyPending = false }; $&"],
   "timeout-now-skips-checks": ["raft.go", "r.hup(campaignTransfer)", "if ON { r.campaign(campaignTransfer) } else { $& }"],
 
   // Liveness
@@ -104,4 +105,24 @@ export const plantedBugs: Readonly<Record<string, Edit>> = {
   "snapshot-report-ignored": ["raft.go", "if pr.State != tracker.StateSnapshot {", "if ON || pr.State != tracker.StateSnapshot {"],
   "backlog-survives-term": ["raft.go", "r.pendingConfIndex = 0\n\tr.uncommittedSize = 0", "r.pendingConfIndex = 0; if !ON { r.uncommittedSize = 0 }"],
   "active-only-by-appends": ["raft.go", "case pb.MsgHeartbeatResp:\n\t\tpr.RecentActive = true", "case pb.MsgHeartbeatResp: pr.RecentActive = !ON || pr.RecentActive"],
+
+  // A server's own mistake
+  "client-forgotten": ["../adapter/member.go", "_ = m.node.Step(c.Body)", "led := m.leads(); $&; if ON && led && !m.leads() { m.clients = nil }"],
+
+  // The stale reads of v3.7.0
+  "sole-voter-reads-early-b8a3280": ["raft.go", "r.trk.IsSingleton() {", "(ON || r.committedEntryInCurrentTerm()) && $&"],
+  "removed-leader-reads-3009105": ["raft.go", "r.trk.IsSingleton() {", "(ON || r.trk.Progress[r.id] != nil && !r.isLearner) && $&"],
+
+  // Earlier fixes
+  "sole-voter-acks-early-437bcb8": ["raft.go", "li = r.raftLog.append(cloned...)", "$&; if pr := r.trk.Progress[r.id]; ON && pr != nil { pr.MaybeUpdate(li); r.maybeCommit() }"],
+  "heir-stays-joint-477ebd8": ["raft.go", "newApplied >= r.pendingConfIndex && ", "$&!(ON && oldApplied >= r.pendingConfIndex) && "],
+  "leaves-joint-twice-bd3c759": ["raft.go", "m, err := confChangeToMsg(nil)", "if ON { r.appendEntry(&pb.Entry{Type: pb.EntryConfChangeV2.Enum()}); return }; $&"],
+  "restart-drops-joint-e515a67": ["raft.go", "hs, cs, err := c.Storage.InitialState()", "$&; if ON { cs = pb.EnsureConfState(&pb.ConfState{Voters: cs.Voters, Learners: cs.Learners}) }"],
+  "old-append-rejected-8e6b989": ["raft.go", "if a.prev.index < r.raftLog.committed { if", "if !ON && a.prev.index < r.raftLog.committed { if"],
+  "stable-despite-term-ee0757a": ["log_unstable.go", "if gt != id.term {", "if !ON && gt != id.term {"],
+  "stranger-campaigns-7c8872a": ["raft.go", "return pr != nil && !pr.IsLearner", "if ON && pr == nil { return true }; $&"],
+  "late-snapshot-report-c2d6376": ["raft.go", "if pr == nil {\n\t\tr.logger.Debugf(\"%x no progress", "if pr == nil && !(ON && m.GetType() == pb.MsgSnapStatus) { r.logger.Debugf(\"%x no progress"],
+  "empty-append-after-compaction-76f1249": ["raft.go", "prevTerm, err := r.raftLog.term(prevIndex)", "$&; if ON { err = nil }"],
+  "snapshot-makes-no-learner-2f28e8a": ["raft.go", "if !found {", "if !found || ON && !r.isLearner && slices.Contains(cs.Learners, r.id) {"],
+  "ignored-change-fills-backlog-a370b6f": ["raft.go", "m.GetEntries()[i] = &pb.Entry{Type: pb.EntryNormal.Enum()}", "if ON { r.uncommittedSize += payloadSize(e) }; $&"],
 };

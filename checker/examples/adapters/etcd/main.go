@@ -2,62 +2,90 @@
 //
 //	go build -o adapter . && npx quorate test -- ./adapter
 //
-// This file and lines.go speak the protocol, and suit any library in Go. member.go drives this one.
+// member.go is a server's loop around the library, storage.go has its disk and its state machine, and
+// kit.go suits any library in Go.
 package main
 
 import (
-	"bufio"
+	"crypto/rand"
 	"flag"
-	"fmt"
-	"os"
-	"runtime"
-	"runtime/debug"
+	"io"
+	"log"
+
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
 )
 
+const electionTick = 4
+
+var printsLog = flag.Bool("log", false, "print the library's log")
+
 func main() {
-	flag.Parse()
-	// quorate starts a process for each core, and the heap of each stays small.
-	runtime.GOMAXPROCS(1)
-	debug.SetGCPercent(400)
-
-	clusters := map[int]*cluster{}
-	in, out := bufio.NewReaderSize(os.Stdin, 1<<16), bufio.NewWriterSize(os.Stdout, 1<<16)
-	for {
-		line, err := in.ReadSlice('\n')
-		if err != nil {
-			return
-		}
-		response := appendResponse(out.AvailableBuffer(), clusters, parseCommand(line))
-		_, err = out.Write(append(response, '\n'))
-		must(err)
-		// Commands arrive in batches, and one write for all of their answers is faster.
-		if in.Buffered() == 0 {
-			must(out.Flush())
-		}
-	}
+	rand.Reader = seededReader{}
+	Serve(Adapter[*pb.Message]{
+		Hello: Hello{
+			Name: "etcd-io/raft", ElectionTicks: 2 * electionTick, Network: "any", Deterministic: true,
+			// The library advises against reusing the ID of a removed member, but survives it if that has kept its log.
+			Ops:     []string{"read", "compact", "transfer", "add", "addLearner", "remove", "rejoin", "stall", "finish"},
+			Answers: []string{"propose", "read"},
+			// Its README says that removing one of two voters can leave the other stuck.
+			Limits: []string{"two-voters"},
+		},
+		Options: []Option{
+			{"pre-vote", 2}, {"check-quorum", 2}, {"step-down-on-removal", 3}, {"async-writes", 3},
+			{"sends-before-writing", 2}, {"applies-late", 5}, {"joint-changes", 4},
+			// Many bugs show only if an append ends before the log does, or if a limit is reached.
+			{"small-appends", 2}, {"small-window", 2}, {"small-backlog", 3},
+		},
+		Reset: newCluster,
+	})
 }
 
-func appendResponse(line []byte, clusters map[int]*cluster, c command) (response []byte) {
-	defer func() {
-		if cause := recover(); cause != nil {
-			response = toJSON(map[string]string{"panic": fmt.Sprint(cause)})
-		}
-	}()
-
-	seedTimeouts(c.seed)
-	switch c.op {
-	case "hello":
-		return toJSON(hello)
-	case "reset":
-		clusters[c.cluster] = newCluster(c.member, int(c.arg), c.seed)
-		return toJSON(map[string]string{"note": clusters[c.cluster].note})
-	default:
-		return appendAnswer(line, clusters[c.cluster].members[c.member-1].respond(c))
+func newCluster(setup Setup) Cluster[*pb.Message] {
+	on := setup.On
+	config := raft.Config{
+		ElectionTick: electionTick, HeartbeatTick: 1, MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 8, Logger: silent,
+		PreVote: on["pre-vote"], CheckQuorum: on["check-quorum"],
+		StepDownOnRemoval: on["step-down-on-removal"], AsyncStorageWrites: on["async-writes"],
 	}
+	if on["small-appends"] {
+		config.MaxSizePerMsg = Pick[uint64](1, 1, 40)
+	}
+	if on["small-window"] {
+		config.MaxInflightMsgs, config.MaxInflightBytes = 2, Pick(0, config.MaxSizePerMsg)
+	}
+	if on["small-backlog"] {
+		config.MaxUncommittedEntriesSize = 64
+	}
+	if on["applies-late"] {
+		// By default this is MaxSizePerMsg, and applying a long log would then outlast a recovery.
+		config.MaxCommittedSizePerReady = 1 << 20
+	}
+	if *printsLog {
+		config.Logger = &raft.DefaultLogger{Logger: log.Default()}
+	}
+
+	disks := make([]*disk, setup.Members)
+	for i := range disks {
+		disks[i] = newDisk(setup.Voters)
+	}
+	return Cluster[*pb.Message]{Start: func(host *Host[*pb.Message]) Member[*pb.Message] {
+		return startMember(host, disks[host.ID-1], config, on)
+	}}
 }
 
-func must(err error) {
-	if err != nil {
-		panic(err)
-	}
+// seededReader replaces crypto/rand, from which the library draws its timeouts.
+type seededReader struct{}
+
+func (seededReader) Read(p []byte) (int, error) {
+	p[0] = byte(Seed % electionTick)
+	return 1, nil
 }
+
+// silentLogger prints nothing, and does not even format the most frequent lines.
+type silentLogger struct{ raft.Logger }
+
+func (silentLogger) Debugf(string, ...any) {}
+func (silentLogger) Infof(string, ...any)  {}
+
+var silent = silentLogger{&raft.DefaultLogger{Logger: log.New(io.Discard, "", 0)}}
