@@ -1,4 +1,4 @@
-/** Says what sets variants apart, as in "etcd-3.5 adds PreVote to etcd-3.4, and changes 4 other rules.". */
+/** Says what sets variants apart, as in "etcd-3.5 has PreVote, unlike etcd-3.4, and differs from it in 4 other rules.". */
 
 import { partition, uniqBy, windowed, without } from "es-toolkit";
 
@@ -68,10 +68,11 @@ function describeRules({ name, rules }: RaftVariant, other: RaftVariant, verbose
 
   const list = (some: readonly string[]) => (verbose ? `: ${some.join(", ")}` : "");
   if (rules.preVote !== other.rules.preVote) {
-    const main = `${name} ${rules.preVote ? "adds PreVote to" : "removes PreVote from"} ${other.name}`;
     const others = without(changed, `preVote=${rules.preVote}`);
-    if (others.length === 0) return `${main}, and changes nothing else.`;
-    return `${main}, and changes ${formatCountWithNoun(others.length, "other rule")}${list(others)}.`;
+    if (others.length === 0)
+      return `${name} ${rules.preVote ? "adds PreVote to" : "removes PreVote from"} ${other.name}, and changes nothing else.`;
+    // To say "adds" would claim that it has all that the other has.
+    return `${name} ${rules.preVote ? "has" : "lacks"} PreVote, unlike ${other.name}, and differs from it in ${formatCountWithNoun(others.length, "other rule")}${list(others)}.`;
   }
   if (changed.length <= maxNamedRules)
     return `${name} is ${other.name} with ${formatList(changed)}.`;

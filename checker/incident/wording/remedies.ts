@@ -1,14 +1,19 @@
 /** Words the table "What would have helped", and what it rests on. */
 
-import { compact, sumBy } from "es-toolkit";
+import { compact, pick, sumBy } from "es-toolkit";
 
+import { listPhrases } from "#checker/check/bounds.ts";
 import { formatChance } from "#checker/check/report/estimate.ts";
 import { describeMean, formatSeconds } from "#checker/check/report/table.ts";
 import { boundsNewEntries } from "#checker/check/result.ts";
 import type { RemedyRow, RemedyTable } from "#checker/incident/schema.ts";
 import type { CheckedRemedy } from "#checker/incident/types.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
-import { formatCountWithNoun, formatWithThousandsSeparators } from "#traces/util/format.ts";
+import {
+  formatCountWithNoun,
+  formatList,
+  formatWithThousandsSeparators,
+} from "#traces/util/format.ts";
 import { describeChanges } from "./advice.ts";
 
 /**
@@ -46,7 +51,7 @@ export function describeRemedies(
       ...explainUnknownRows(remedies),
     ],
     assumed: compact([
-      "Messages are instant, and there are no new faults or writes.",
+      describeBounds(asItWas),
       latencyMs !== undefined &&
         `Outage times come from a simulation with ${latencyMs} ms latency.`,
       remedies.some(({ id }) => id === "prevention") &&
@@ -112,6 +117,13 @@ function describeExtent({ stableLeader: { verdict, picture } }: CheckedRemedy): 
     return "Interleavings from the start of the outage, up to the first livelock.";
   const extent = verdict === "holds" ? "Every interleaving" : "Some interleavings";
   return `${extent} from the start of the outage.`;
+}
+
+/** The report says elsewhere how many members there are, and which timers they have. */
+function describeBounds({ stableLeader: { bounds } }: CheckedRemedy): string | null {
+  if (bounds === undefined) return null;
+  const phrases = listPhrases(pick(bounds, ["delay", "order", "skew", "events"]));
+  return `The searches have ${formatList(phrases)}.`;
 }
 
 function describeLivelock({ stableLeader: { verdict } }: CheckedRemedy): string | null {

@@ -23,18 +23,18 @@ test.for<[string, ModelOptions, string?]>([
   ["an election timeout of 0.7 s (7 ticks)", { electionTick: 7, heartbeatInterval: 100 }],
   ["mn-1 has preVote=false", { set: ["mn-1.preVote=false"] }],
   ["messages that arrive before their receiver's next tick", { delay: 0 }],
-  ["a clock skew of up to 2 ticks", { skew: 2 }],
-  ["any delay; any clock skew", { delay: "async" }],
+  ["clocks within 2 ticks of each other", { skew: 2 }],
+  ["any delay; links that keep messages in order; any clock skew", { delay: "async" }],
   [
-    "3 members; any delay; any clock skew; at most 2 election timeouts",
+    "3 members; any delay; links that keep messages in order; any clock skew; at most 2 election timeouts",
     { delay: "async", expiries: 2 },
     "etcd-3.6+no-tick-advance",
   ],
   [
-    "(5 ticks); any delay; any clock skew; at most 2 election timeouts",
+    "(5 ticks); any delay; links that keep messages in order; any clock skew; at most 2 election timeouts",
     { delay: "async", expiries: 2 },
   ],
-  ["messages in any order", { order: "any" }],
+  ["links that reorder messages", { order: "any" }],
   ["at most 2 crashes, 1 restart;", { crashes: 2, restarts: 1 }],
   ["at most 1 lost message, 2 duplicated messages;", { loss: 1, dup: 2 }],
   ["only mn-0 and sn-2 may fail", { crashes: 1, targets: ["1", "3"] }],
@@ -44,7 +44,7 @@ test.for<[string, ModelOptions, string?]>([
   ],
   ["the broken links mn-0->mn-1", { broken: ["1->2"] }],
   [
-    "instant messages; any number of link failures; the flapping links mn-0--mn-1",
+    "of each other; any number of link failures; the flapping links mn-0--mn-1",
     { flapping: ["1--2"], targets: ["1"] },
   ],
   [
@@ -72,6 +72,15 @@ test.for<[string, ModelOptions, string?]>([
   expect(describeScenario(options, variant)).toContain(text);
   expect(describeScenario({})).not.toContain(text);
 });
+
+test.for(["scenario", "anyState"] as const)(
+  "the defaults of the network bound the scope %s",
+  (kind) => {
+    expect(formatBounds(listBounds({ kind }, buildModel("etcd-3.6")))).toContain(
+      "instant messages; links that keep messages in order; clocks within 1 tick of each other",
+    );
+  },
+);
 
 test.for<[string, ModelOptions, string?]>([
   ["a client writes only", { proposals: 1 }],

@@ -49,6 +49,13 @@ test.for([
   expect(ask(flags).map(({ options }) => options)).toEqual([expected]);
 });
 
+test("each value of --max-rounds makes a row", () => {
+  expect(ask("--max-rounds 0,1").map(({ named }) => named)).toEqual([
+    ["ElectionRounds:0"],
+    ["ElectionRounds:1"],
+  ]);
+});
+
 test("--max-rounds adds to the properties", () => {
   expect(ask("--property safety --max-rounds 0")[0]!.named).toEqual(["safety", "ElectionRounds:0"]);
 });

@@ -251,8 +251,8 @@ test.for<[object, Result]>([
   [{ verdict: "holds", basis: "exhaustive", states: 1000, worst: 1 }, oneRound],
   [{ verdict: "violated", worst: "unbounded" }, endlessRounds],
   [
-    { upperBound: 2, withoutCollisions: true },
-    { ...oneRound, worstCase: { value: 2, bound: "atMost", withoutCollisions: true } },
+    { lowerBound: 2, withoutCollisions: true },
+    { ...oneRound, worstCase: { value: 2, bound: "exact", withoutCollisions: true } },
   ],
   [
     { lowerBound: 2, reason: "it is too large" },

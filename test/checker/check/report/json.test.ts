@@ -123,6 +123,7 @@ test("the main bounds are data", () => {
     heartbeatIntervalMs: 300,
     electionTimeoutMs: 1500,
     delayTicks: 1,
+    order: "fifo",
     skewTicks: 2,
     budgets: { crashes: 1, loss: 2 },
     maxCampaigns: 3,
@@ -182,9 +183,11 @@ test.for<[Partial<Result>, object]>([
     { basis: "proof", states: 0 },
   ],
   [{ worstCase: { bound: "atLeast", value: 0 } }, { lowerBound: 0 }],
+  [{ worstCase: { bound: "atMost", value: 2 } }, { upperBound: 2 }],
+  [{ worstCase: { bound: "atMost", value: 2, withoutCollisions: true } }, {}],
   [
-    { worstCase: { bound: "atMost", value: 2, withoutCollisions: true } },
-    { upperBound: 2, withoutCollisions: true },
+    { worstCase: { bound: "exact", value: 2, withoutCollisions: true } },
+    { lowerBound: 2, withoutCollisions: true },
   ],
 ])("an undecided result with %j has just %j, as the schema allows", ([fields, expected]) => {
   const result = buildResult("StepDowns", "unknown", fields);

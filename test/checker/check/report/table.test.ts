@@ -57,7 +57,7 @@ test.for<[string, Result]>([
   ["unknown / 4.0 s", simulated(2010, { meanMs: null })],
   ["25 % take 13 s or more", simulated(1, { atLeast: [{ ms: 13_000, chance: estimate(0.25) }] })],
   [
-    "< 0.3 % take 13 s or more",
+    "no run took 13 s; all ended within 3 s",
     simulated(1, { atLeast: [{ ms: 13_000, chance: { value: 0, low: 0, high: 0.0025 } }] }),
   ],
   [
@@ -156,22 +156,27 @@ test("safety has a proof's bound even if only one of its invariants does", () =>
 });
 
 const usual = "rejoin: 3 members, instant messages, no new faults or requests.";
+const except = (cell: string) => usual.replace(":", `, except where the table says "${cell}":`);
 
 test.for<[string, Result[]]>([
+  [
+    "Simulated with 3 members, a latency of 10 ms. Where no run took that long, the number of runs shows only that the chance is < 0.3 %.",
+    [simulated(1, { atLeast: [{ ms: 13_000, chance: { value: 0, low: 0, high: 0.0025 } }] })],
+  ],
   [
     `Every interleaving of ${usual} Times are simulated, with a latency of 10 ms.`,
     [safe, sampled, simulated(1)],
   ],
-  [`What holds covers every interleaving of ${usual}`, [safe, undecided("StepDowns")]],
+  [`Every interleaving of ${except("unknown")}`, [safe, undecided("StepDowns")]],
   [`In ${usual}`, [panic, undecided("StepDowns")]],
   [
-    `In ${usual} Safety is proved only while no log grows further than that beyond the longest initial one; --max-entries raises the bound.`,
+    `In ${usual} "New entries" are those beyond the end of the longest initial log. The proof of safety covers no execution with more of them, unless you raise --max-entries.`,
     [bounded, stable],
   ],
   ["Simulated with 3 members, a latency of 10 ms.", [simulated(1)]],
   ["", [notRun("NoPanic", afterLimit("time"))]],
   [`Every interleaving of ${usual}`, [searched("StepDowns", "vacuous")]],
-  [`What holds covers every interleaving of ${usual}`, [safe, searched("StepDowns", "none found")]],
+  [`Every interleaving of ${except("none found")}`, [safe, searched("StepDowns", "none found")]],
   ["", [searched("NoPanic", "not checked")]],
   [
     `Every interleaving of ${usual} For liveness, the election timeout was raised to 6 ticks (1.8 s) or 8 ticks (2.4 s).`,

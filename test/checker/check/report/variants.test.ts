@@ -13,7 +13,11 @@ import { planFor, runPlan } from "#test/support/plan.ts";
 import { buildRow, compare, livelocking, mine, passing, searched, undecided } from "./rows.ts";
 
 test.for([
-  ["etcd-3.4", "etcd-3.5", "etcd-3.5 adds PreVote to etcd-3.4, and changes 5 other rules."],
+  [
+    "etcd-3.4",
+    "etcd-3.5",
+    "etcd-3.5 has PreVote, unlike etcd-3.4, and differs from it in 5 other rules.",
+  ],
   [
     "etcd-3.5",
     "etcd-3.5+no-prevote",
@@ -38,7 +42,10 @@ test.for([
     "changes 3 rules of etcd-3.4",
     { readOnly: "leaseBased", earlyRead: "answered", repeatedRead: "sameId" },
   ],
-  ["adds PreVote to etcd-3.4, and changes 1 other rule", { preVote: true, readOnly: "leaseBased" }],
+  [
+    "has PreVote, unlike etcd-3.4, and differs from it in 1 other rule",
+    { preVote: true, readOnly: "leaseBased" },
+  ],
 ] as const)("a change %s", ([expected, rules]) => {
   const base = resolveVariant("etcd-3.4");
   expect(describeDifference({ ...mine, rules: { ...base.rules, ...rules } }, base)).toBe(

@@ -218,7 +218,11 @@ test("a table has each row's figures, and the extent and chance of the first", (
     {
       label: "as it\nwas",
       variant: { name: "etcd-3.4" },
-      stableLeader: { verdict: "violated", picture },
+      stableLeader: {
+        verdict: "violated",
+        picture,
+        bounds: { members: [3], delay: "sync", order: "fifo", skew: 1, events: [] },
+      },
       recovery,
     },
     {
@@ -253,7 +257,7 @@ test("a table has each row's figures, and the extent and chance of the first", (
       "Safety holds. Elections can repeat forever, which is a livelock.",
     ],
     assumed: [
-      "Messages are instant, and there are no new faults or writes.",
+      "The searches have instant messages, links that keep messages in order, clocks within 1 tick of each other and no new faults or requests.",
       "Outage times come from a simulation with 2 ms latency.",
       "The last row begins with a healthy cluster, which one follower leaves and rejoins.",
     ],
@@ -277,7 +281,7 @@ test.for([
 test("a table without a simulation mentions none", () => {
   expect(describeRemedies([createChecked({})], cluster)).toMatchObject({
     chance: null,
-    assumed: [expect.stringContaining("Messages are instant")],
+    assumed: [],
   });
 });
 
@@ -288,7 +292,7 @@ test("a simulation of only the default timers is mentioned, but gives no advice"
     cluster,
   );
   expect(fix).toBeNull();
-  expect(assumed[1]).toContain("0 ms latency");
+  expect(assumed.join()).toContain("0 ms latency");
 });
 
 test.for<[string, object, string]>([
