@@ -29,7 +29,7 @@ interface Past {
 /** An answer that changes its member, or sends something. */
 export interface Effect extends Pick<
   Observation,
-  "order" | "step" | "member" | "before" | "after"
+  "order" | "step" | "wasStalled" | "member" | "before" | "after"
 > {
   readonly past: Readonly<Past>;
   /** That of each member, by its ID. */
@@ -61,7 +61,8 @@ const countLearners = ({ learners }: MemberState): number => learners?.length ??
 /** The things that a screen counts. Writes and reads are counted from what clients have seen. */
 export const exerciseTests = {
   elections: isWin,
-  restarts: isRestart,
+  // An adapter that ignores a restart may still end the stall.
+  restarts: (effect) => isRestart(effect) && !effect.wasStalled,
   snapshots: (effect) => movesLogStart(effect) && !installsSnapshot(effect),
   membershipChanges: ({ before, after }) =>
     before.isLeader && countVoters(after) !== countVoters(before),
@@ -153,10 +154,10 @@ export function visitEffects(
     transferTicks: 0,
   }));
   for (const observation of observations) {
-    const { order, step, member, before, after, sent } = observation;
+    const { order, step, wasStalled, member, before, after, sent } = observation;
     const past = pasts[member]!;
     if (after !== before || sent.length > 0) {
-      visit({ order, step, member, before, after, past, pasts });
+      visit({ order, step, wasStalled, member, before, after, past, pasts });
       if (order.op === "finish") past.hasSilentStall = false;
     }
 

@@ -25,6 +25,7 @@ export type Permission = (name: Ingredient) => boolean;
 /** Each of these is useless without the others that it names. A member may stop after a failed job. */
 const prerequisites: Partial<Record<Ingredient, readonly Ingredient[]>> = {
   rejoin: ["add", "remove"],
+  "random/rare": ["late"],
   finish: ["stall"],
   fail: ["stall", "restart"],
 };

@@ -82,6 +82,8 @@ test.for([
   ["--skip Recovers", '--skip: unknown property "Recovers"'],
   ["--skip ElectionRounds", "only --max-rounds checks that"],
   ["--without restarts", '--without: unknown name "restarts"'],
+  ["--without usurp", "Expected one of restart, late, sweep, random, read,"],
+  ["--without sweep,random", "--without sweep,random leaves nothing to search."],
   ["--without compact", "--without compact has no effect, since the adapter does not list it."],
   ["--max-rounds 3", '--max-rounds needs the field "term"'],
   ["--jobs 65", "--jobs 65: expected at most 64."],

@@ -1,0 +1,159 @@
+/** The sweep tries what it says, and a clean search says what it has not reached. */
+
+import { sumBy } from "es-toolkit";
+import { expect, test } from "vitest";
+
+import type { Run } from "#checker/adapters/run/run.ts";
+import type { Step } from "#checker/adapters/run/schedule.ts";
+import type { SearchOptions } from "#checker/adapters/search/search.ts";
+import { sweepFaultNames } from "#checker/adapters/sweep/faults.ts";
+import { sweepScenarios } from "#checker/adapters/sweep/scenarios.ts";
+import { getTestSeed } from "#test/support/seeded.ts";
+import { extendedTest, slowTest } from "#test/support/suite.ts";
+import { searchCommand } from "#test/tools/adapters/search.ts";
+import { searchWithAdapter, testAdapter, textbookCommand, toyCommand, unwrap } from "./toy.ts";
+
+async function collectRuns(
+  command: string[],
+  options: Pick<SearchOptions, "seed" | "steps"> & Partial<SearchOptions>,
+) {
+  const runs: { run: Run; ingredients: string }[] = [];
+  const result = await searchCommand(command, {
+    without: ["random"],
+    onRun: (run, ingredients) =>
+      runs.push({ run, ingredients: ingredients.join().replaceAll("sweep/", "") }),
+    ...options,
+  });
+  expect(result.failures.map(({ run }) => run.violation!.message)).toStrictEqual([]);
+  return { ...result, runs };
+}
+
+const nameStep = ({ op, member, message, job }: Step): string =>
+  `${message?.type ?? job?.kind ?? op} ${member}`;
+
+/** Lists what lies between the second write, which begins the scenario "a write", and the first restart. */
+function listStepsBeforeRestart({ steps }: Run): string {
+  const start = steps.findIndex(({ op, arg }) => op === "propose" && arg === 2);
+  const end = steps.findIndex(({ op }) => op === "restart");
+  return steps.slice(start, end).map(nameStep).join(", ");
+}
+
+const onlyFaults = (...names: string[]): SearchOptions["without"] => [
+  "random",
+  ...sweepFaultNames
+    .filter((name) => !names.includes(name))
+    .map((name) => `sweep/${name}` as const),
+];
+
+slowTest("a member restarts after each step of a write, and the count says so", async (context) => {
+  const options = { seed: getTestSeed(context), steps: 12_000, members: [2] };
+  const { runs, sweep } = await collectRuns(toyCommand(), {
+    ...options,
+    without: onlyFaults("restart"),
+  });
+
+  const swept = runs.filter(({ ingredients }) => ingredients.startsWith("a write,restart"));
+  expect([...new Set(swept.map(({ run }) => listStepsBeforeRestart(run)))].sort()).toStrictEqual([
+    "propose 1",
+    "propose 1, Append 2",
+    "propose 1, Append 2, Stored 1",
+    "propose 1, Append 2, Stored 1, tick 1",
+    "propose 1, Append 2, Stored 1, tick 1, tick 2, Append 2",
+  ]);
+  expect(sweep!.scenarios.find(({ name }) => name === "a write")).toMatchObject({
+    points: 5,
+    tried: 5,
+  });
+});
+
+slowTest("a sole voter crashes before and after each job of a write", async (context) => {
+  const { runs } = await collectRuns(textbookCommand("plain"), {
+    seed: getTestSeed(context),
+    steps: 10_000,
+    members: [1],
+    without: onlyFaults("restart"),
+  });
+  const swept = runs.filter(({ ingredients }) => ingredients.startsWith("a write,restart"));
+  expect([...new Set(swept.map(({ run }) => listStepsBeforeRestart(run)))].sort()).toStrictEqual([
+    "propose 1",
+    "propose 1, write 1",
+    "propose 1, write 1, apply 1",
+  ]);
+});
+
+slowTest("each scenario comes about, and each fault strikes", async (context) => {
+  const options = { seed: getTestSeed(context), steps: 30_000 };
+  const { runs, sweep } = await collectRuns(textbookCommand("plain"), options);
+  const reached = sweep!.scenarios.filter(({ cameAbout }) => cameAbout);
+  expect(reached.map(({ name }) => name)).toStrictEqual(sweepScenarios.map(({ name }) => name));
+
+  const struck = new Set(runs.flatMap(({ ingredients }) => ingredients.split(",")));
+  // Slow jobs take the place of stalls.
+  expect(sweepFaultNames.filter((name) => !struck.has(name))).toStrictEqual(["stall"]);
+  expect(sumBy(sweep!.scenarios, ({ tried }) => tried)).toBeLessThan(runs.length);
+});
+
+extendedTest("each risky situation comes about in the textbook Raft", async (context) => {
+  const options = `--steps 300000 --seed ${getTestSeed(context)}`;
+  const { situations } = await searchWithAdapter(options, textbookCommand("sendsEarly"));
+  expect(situations).toHaveLength(10);
+  expect(situations.filter(({ count }) => count === 0)).toStrictEqual([]);
+});
+
+for (const bug of ["repliesEarly", "ignoresWriteError", "snapshotLacksVoters"]) {
+  extendedTest(`the sweep alone finds the bug ${bug}`, async (context) => {
+    const options = `--first --without random --seed ${getTestSeed(context)}`;
+    const { answer } = await searchWithAdapter(options, textbookCommand("plain", bug));
+    expect(answer).toBe("fail");
+  });
+}
+
+slowTest(
+  "an ignored compact is no snapshot, and the screen names what that has left out",
+  async () => {
+    const { code, out } = await testAdapter(
+      "--steps 20000",
+      textbookCommand("plain", "ignoresCompact"),
+    );
+    expect(code).toBe(0);
+    expect(unwrap(out)).toMatch(
+      /Swept [\d,]+ of the [\d,]+ ways in which one of 15 faults can strike/,
+    );
+    expect(unwrap(out)).toMatch(
+      /Never the scenarios .*"catching up by snapshot".* a snapshot that arrives/,
+    );
+    expect(unwrap(out)).toMatch(/Not checked snapshots.*, which no answer has shown/);
+    expect(unwrap(out)).not.toMatch(/\d snapshots?|holds/);
+  },
+);
+
+slowTest("an adapter that ignores restarts is unknown", async () => {
+  const { code, out } = await testAdapter("--steps 15000", textbookCommand("plain", "keepsMemory"));
+  expect(out).toMatch(/^UNKNOWN {2}No restart changed anything/);
+  expect(unwrap(out)).not.toMatch(/\d restarts?/);
+  expect(code).toBe(3);
+});
+
+slowTest("what is left out is in no run", async (context) => {
+  const { runs } = await collectRuns(textbookCommand(), {
+    seed: getTestSeed(context),
+    steps: 20_000,
+    without: ["restart", "late", "finish", "addLearner"],
+  });
+  const ops = new Set(runs.flatMap(({ run }) => run.steps.map(({ op }) => op)));
+  expect(ops).toContain("stall");
+  expect([...ops.intersection(new Set(["restart", "finish", "fail", "addLearner"]))]).toStrictEqual(
+    [],
+  );
+  const messages = runs.flatMap(({ run }) => run.network.sent);
+  expect(messages.filter(({ deliveries }) => deliveries > 1)).toHaveLength(0);
+});
+
+test.for([
+  ["sweep", "the sweep", "Swept"],
+  ["random", "random runs", "At random"],
+])("--without %s leaves the steps to the other half", async ([name, words, label]) => {
+  const { out } = await testAdapter(`--steps 2000 --without ${name}`, toyCommand());
+  expect(unwrap(out)).toContain(`${words}, which you left out`);
+  expect(["Swept", "At random"].filter((each) => !out.includes(each))).toStrictEqual([label]);
+});
