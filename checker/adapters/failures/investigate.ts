@@ -6,7 +6,8 @@
 import type { Violation } from "#checker/adapters/run/properties.ts";
 import type { Run } from "#checker/adapters/run/run.ts";
 import type { Schedule } from "#checker/adapters/run/schedule.ts";
-import { findDifference, recordRun } from "./record.ts";
+import { findDifference } from "./differences.ts";
+import { recordRun } from "./record.ts";
 import { Replayer, type ReplayOptions } from "./replayer.ts";
 import { shrinkRun } from "./shrink.ts";
 

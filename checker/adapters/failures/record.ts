@@ -1,13 +1,12 @@
-/** Turns a run into plain data, and finds where two runs of the same steps differ. */
+/** Turns a run into plain data. */
 
-import { groupBy, isEqual, omitBy, pick, sortBy, union } from "es-toolkit";
+import { groupBy, isEqual, omitBy, pick, sortBy } from "es-toolkit";
 
 import type { MemberState } from "#checker/adapters/run/member-state.ts";
 import type { Message } from "#checker/adapters/run/network.ts";
 import type { Observation, RecoveryRecord, Run } from "#checker/adapters/run/run.ts";
 import type { Step } from "#checker/adapters/run/schedule.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
-import { formatValueForError } from "#traces/util/format-value.ts";
 import type { Outcome, RunRecord, SavedRecovery, SavedState, SavedStep } from "./saved-run.ts";
 
 /** A cluster that is stuck takes thousands of steps, which soon repeat. */
@@ -129,67 +128,3 @@ type Present<Fields> = {
 
 const dropAbsent = <Fields extends object>(fields: Fields): Present<Fields> =>
   omitBy(fields, (value) => value === undefined) as unknown as Present<Fields>;
-
-export interface Difference {
-  /** The position of the step among those of the first run, from 1. It is 0 for the start. */
-  readonly step: number;
-  readonly text: string;
-}
-
-/**
- * Returns the first place where a replay differs from a run, or null. The bodies and the order of messages do not
- * count, since a library's threads can change those from one run to the next.
- */
-export function findDifference(first: RunRecord, second: RunRecord): Difference | null {
-  const atStart = compareOutcomes(first.start, second.start);
-  if (atStart !== null) return { step: 0, text: atStart };
-
-  const repeated = new Map(second.steps.map((step) => [step.id, step]));
-  for (const [i, { id, message, outcomes }] of first.steps.entries()) {
-    const other = repeated.get(id);
-    if (other === undefined) {
-      const text = message
-        ? `member ${message.from} has not sent ${message.type}`
-        : "it is left out";
-      return { step: i + 1, text };
-    }
-    // A step that ends in a panic has no outcome to compare.
-    const isComparable = outcomes.length > 0 && other.outcomes.length > 0;
-    const text = isComparable ? compareOutcomes(outcomes, other.outcomes) : null;
-    if (text !== null) return { step: i + 1, text };
-  }
-  return null;
-}
-
-function compareOutcomes(first: readonly Outcome[], second: readonly Outcome[]): string | null {
-  for (const outcome of first) {
-    const other = second.find(({ member }) => member === outcome.member);
-    const [before, now] = [flatten(outcome), flatten(other ?? { member: outcome.member })];
-    const names = union(Object.keys(before), Object.keys(now));
-    const name = names.find((each) => !isEqual(before[each], now[each]));
-    if (name !== undefined)
-      return `at member ${outcome.member}, "${name}" is ${formatField(now[name])} instead of ${formatField(before[name])}`;
-  }
-  return null;
-}
-
-function flatten({ state, sent = [], acked = [], refused = [], reads = [] }: Outcome) {
-  const fields: Record<string, unknown> = {
-    sent: sent.map(({ to, type }) => `${type} to ${to}`).sort(),
-    acked: acked.toSorted(),
-    refused: refused.toSorted(),
-    reads: reads.map((read) => read.join(":")).sort(),
-    ...state,
-    voters: state?.voters?.toSorted(),
-    outgoing: state?.outgoing?.toSorted(),
-    learners: state?.learners?.toSorted(),
-    jobs: state?.jobs?.map(({ kind }) => kind),
-    note: undefined,
-  };
-  return fields;
-}
-
-function formatField(value: unknown): string {
-  if (value === undefined) return "unchanged";
-  return Array.isArray(value) ? toPlainLine(`[${value.join(", ")}]`) : formatValueForError(value);
-}

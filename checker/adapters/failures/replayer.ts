@@ -13,6 +13,8 @@ export interface ReplayOptions extends AdapterOptions, Omit<RunOptions, "budget"
   readonly jobs: number;
   /** Whether each replay that confirms a failure gets a new process. */
   readonly isEachAlone?: boolean;
+  /** A pool whose processes serve first, in place of new ones. */
+  readonly pool?: AdapterPool;
 }
 
 /** What a new process and the wait for a hang cost, counted in commands. */
@@ -25,7 +27,7 @@ export class Replayer {
   readonly #pool: AdapterPool;
 
   private constructor(readonly options: ReplayOptions) {
-    this.#pool = new AdapterPool(options);
+    this.#pool = options.pool ?? new AdapterPool(options);
   }
 
   /** Calls `work` with a replayer, and ends its processes afterwards. */

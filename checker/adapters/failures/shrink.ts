@@ -7,6 +7,7 @@ import type { Run } from "#checker/adapters/run/run.ts";
 import type { Schedule, Step } from "#checker/adapters/run/schedule.ts";
 import { LimitReachedError } from "#checker/core/explore/limits.ts";
 import { removeBlocks, removeTerms, type Shrinkable } from "#checker/methods/delta-debugging.ts";
+import { covers, identifyRun } from "./identity.ts";
 import type { Replayer } from "./replayer.ts";
 import { listShorterTicks, listSimplifications, renumberSteps } from "./simplifications.ts";
 
@@ -107,7 +108,9 @@ class Shrinker {
       // A recovery that fails in another way can turn into steps, so a run may be longer than its schedule.
       const position = runs.findIndex(
         (run, i) =>
-          run.violation?.key === this.best.violation!.key &&
+          run.violation !== undefined &&
+          // A run with a new circumstance may show another bug.
+          covers(identifyRun(run), identifyRun(this.best)) &&
           run.schedule.steps.length <= batch[i]!.steps.length,
       );
       if (position === -1) continue;

@@ -1,55 +1,90 @@
-/** Writes the report of a search as JUnit XML, with a case for each property and for each further failure. */
+/** Words the results of `test` and `replay` for JUnit. checker/answer decides which of those cases fail. */
 
 import type { SavedRun } from "#checker/adapters/failures/saved-run.ts";
-import { propertyNames } from "#checker/adapters/run/properties.ts";
-import { formatJunit, type JunitCase } from "#traces/save/junit.ts";
+import { formatResultsAsJunit, type WordedResult } from "#checker/answer/junit.ts";
+import { toPlainLine } from "#traces/util/escape.ts";
+import { listNamedProperties, listTestResults, type TestResult } from "./results.ts";
 import { formatRunTable } from "./run-table.ts";
-import type { TestReport } from "./schema.ts";
-import { describeFailure, describeSearch, formatReplayCommand, stateHeadline } from "./wording.ts";
+import type { ReplayReport, TestReport } from "./schema.ts";
+import {
+  describeFailure,
+  describeKnown,
+  describeSearch,
+  formatReplayCommand,
+  stateHeadline,
+} from "./wording.ts";
 
-const classname = "quorate test";
+const success = "none found";
 
 /** @param runs - The run of each of the report's failures. */
 export function formatTestJunit(report: TestReport, runs: readonly SavedRun[]): string {
-  const search: JunitCase = {
-    classname,
-    name: "search",
-    output: describeSearch(report).join(" "),
-    // A CI must not show green for a command that has ended with UNKNOWN.
-    outcome:
-      report.answer === "unknown" && runs.length === 0
-        ? { kind: "failure", message: `UNKNOWN: ${stateHeadline(report)}` }
-        : undefined,
-  };
-  const cases = [search, ...propertyNames.flatMap((name) => listCases(name, report, runs))];
-  return formatJunit([{ name: "quorate", seconds: Number(report.run["seconds"]), cases }]);
+  const [search, ...others] = listTestResults(report);
+  const results = [
+    {
+      ...search!,
+      message: `UNKNOWN: ${stateHeadline(report)}`,
+      output: describeSearch(report).join(" "),
+    },
+    ...others.map((result) => wordResult(result, report, runs)),
+  ];
+  const group = {
+    label: "quorate test",
+    success,
+    named: listNamedProperties(report),
+    results,
+  } as const;
+  return formatResultsAsJunit([group], Number(report.run["seconds"]));
 }
 
-function listCases(property: string, report: TestReport, runs: readonly SavedRun[]): JunitCase[] {
-  const gap = report.notChecked.find(({ names }) => names.includes(property));
-  if (gap !== undefined) {
-    const message = `not checked, ${gap.reason}`;
-    return [{ classname, name: property, outcome: { kind: "skipped", message } }];
-  }
+function wordResult(
+  result: TestResult,
+  report: TestReport,
+  runs: readonly SavedRun[],
+): WordedResult {
+  const { property, failure, reason } = result;
+  const output =
+    report.known
+      ?.filter((each) => each.property === property)
+      .map((each) => `Known: ${describeKnown(each)}`)
+      .join("\n") ?? "";
+  if (failure === undefined)
+    return { ...result, output, message: reason ? `not checked, ${reason}` : "" };
 
-  const own = report.failures.filter((failure) => failure.property === property);
-  if (own.length === 0)
-    return report.checked.some((name) => name === property) ? [{ classname, name: property }] : [];
+  const position = report.failures.filter((each) => each.property === property).indexOf(failure);
+  const title = position === 0 ? property : `${property} (${position + 1})`;
+  const run = runs[report.failures.indexOf(failure)];
+  return { ...result, title, output, ...wordFailure(failure, describeFailure(failure), run) };
+}
 
-  return own.map((failure, i) => {
-    const run = runs[report.failures.indexOf(failure)]!;
-    const repeat = failure.file ? ["", formatReplayCommand(failure.file)] : [];
-    const prefix = failure.verdict === "unknown" ? "UNKNOWN: " : "";
-    const message = prefix + describeFailure(failure);
-    const details = [
-      message,
-      "",
-      ...formatRunTable(run),
-      "",
-      ...(run.errorOutput ?? []),
-      ...repeat,
-    ].join("\n");
-    const name = i === 0 ? property : `${property} (${i + 1})`;
-    return { classname, name, outcome: { kind: "failure", message, details } };
+/** @param runs - The failing run of each result that has one. */
+export function formatReplayJunit(
+  report: ReplayReport,
+  runs: readonly (SavedRun | undefined)[],
+): string {
+  // Each file has an answer of its own, however another one with the same property has fared.
+  const groups = report.results.map((result, i) => {
+    const worded = {
+      ...result,
+      title: toPlainLine(result.file),
+      ...wordFailure(result, result.reason, runs[i]),
+    };
+    return { label: "quorate replay", success, results: [worded] } as const;
   });
+  return formatResultsAsJunit(groups, Number(report.run["seconds"]));
+}
+
+function wordFailure(
+  { verdict, file }: { verdict: string; file?: string },
+  text: string,
+  run: SavedRun | undefined,
+): Pick<WordedResult, "message" | "details"> {
+  const message = verdict === "unknown" ? `UNKNOWN: ${text}` : text;
+  const paragraphs = [
+    [message],
+    run ? formatRunTable(run) : [],
+    run?.errorOutput ?? [],
+    file === undefined ? [] : [formatReplayCommand(file)],
+  ];
+  const details = paragraphs.filter(({ length }) => length > 0).map((lines) => lines.join("\n"));
+  return { message, details: details.join("\n\n") };
 }

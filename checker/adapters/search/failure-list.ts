@@ -5,6 +5,12 @@
  */
 
 import {
+  covers,
+  identifyRun,
+  identifySavedRun,
+  type FailureIdentity,
+} from "#checker/adapters/failures/identity.ts";
+import {
   adaptOptions,
   investigate,
   isConfirmed,
@@ -16,7 +22,6 @@ import {
 } from "#checker/adapters/failures/investigate.ts";
 import { Replayer } from "#checker/adapters/failures/replayer.ts";
 import type { SavedFile } from "#checker/adapters/failures/saved-files.ts";
-import { identifyFailure } from "#checker/adapters/run/properties.ts";
 import type { Run } from "#checker/adapters/run/run.ts";
 import type { Limits } from "#checker/core/explore/limits.ts";
 import type { Statistics } from "./statistics.ts";
@@ -25,7 +30,17 @@ export type FailureListener = (failure: Failure, stage: "found" | "investigated"
 
 /** A failure that the user has accepted. The search counts the runs that end in it, and goes on. */
 export interface KnownFailure extends SavedFile {
+  readonly identity: FailureIdentity;
   runs: number;
+}
+
+export interface FailureOptions {
+  /** Is called when a failure is found, and again when it has been investigated. */
+  readonly onFailure: FailureListener;
+  /** The failures that are only counted. */
+  readonly known?: readonly SavedFile[];
+  /** If set, whatever this does not cover is ignored. */
+  readonly sought?: FailureIdentity | undefined;
 }
 
 /** Each death costs the start of a process. */
@@ -51,12 +66,14 @@ export class FailureList {
   readonly #bystanders: Run[] = [];
 
   constructor(
-    private options: InvestigationOptions,
+    private options: InvestigationOptions & FailureOptions,
     private readonly statistics: Statistics,
-    private readonly listener: FailureListener,
-    known: readonly SavedFile[],
   ) {
-    this.known = known.map((file) => ({ ...file, runs: 0 }));
+    this.known = (options.known ?? []).map((file) => ({
+      ...file,
+      identity: identifySavedRun(file.saved),
+      runs: 0,
+    }));
   }
 
   get hasNew(): boolean {
@@ -72,7 +89,7 @@ export class FailureList {
   add(run: Run, steps: number, isShared: boolean): void {
     const { key, isStuck, death } = run.violation!;
     if (death !== undefined && isShared) this.#bystanders.push(run);
-    else if (!isStuck || this.#isEstablished(key)) this.#register(run, steps);
+    else if (!isStuck || this.#isEstablished(identifyRun(run))) this.#register(run, steps);
     else if (!this.#stuck.has(key)) this.#stuck.set(key, run);
   }
 
@@ -122,31 +139,38 @@ export class FailureList {
     return this.failures;
   }
 
-  #find(key: string): Failure | undefined {
-    return this.failures.find((failure) => violationOf(failure).key === key);
+  /** Until a failure has been shrunk, it is not known which of its circumstances matter. */
+  #find(identity: FailureIdentity): Failure | undefined {
+    return (
+      this.failures.find(({ run }) => covers(identifyRun(run), identity)) ??
+      this.#uninvestigated.find((failure) => violationOf(failure).key === identity.key)
+    );
   }
 
-  #listKnown(key: string): KnownFailure[] {
-    return this.known.filter(({ saved }) => identifyFailure(saved) === key);
+  #listKnown(identity: FailureIdentity): KnownFailure[] {
+    return this.known.filter((known) => covers(known.identity, identity));
   }
 
-  #isEstablished(key: string): boolean {
-    const failure = this.#find(key);
-    return failure === undefined ? this.#listKnown(key).length > 0 : isConfirmed(failure);
+  #isEstablished(identity: FailureIdentity): boolean {
+    const failure = this.#find(identity);
+    return failure === undefined ? this.#listKnown(identity).length > 0 : isConfirmed(failure);
   }
 
   #register(run: Run, steps: number): void {
-    const { key, property, death } = run.violation!;
+    const { property, death } = run.violation!;
     if (death !== undefined) this.deaths += 1;
     if (death?.isHang) this.#hasHung = true;
     // A member that has panicked cannot go on, so its run has ended even if the user has left that out.
     if (this.options.skip.includes(property)) return;
 
-    const known = this.#listKnown(key);
+    const identity = identifyRun(run);
+    const { sought } = this.options;
+    if (sought !== undefined && !covers(sought, identity)) return;
+    const known = this.#listKnown(identity);
     for (const each of known) each.runs += 1;
     if (known.length > 0) return;
 
-    const earlier = this.#find(key);
+    const earlier = this.#find(identity);
     if (earlier !== undefined) return this.#countAgain(earlier, run);
     const similar = this.failures.filter((each) => violationOf(each).property === property);
     if (similar.length >= maxFailuresPerProperty) return;
@@ -155,7 +179,7 @@ export class FailureList {
     const failure = { run, replays, isShrunk: false, runs: 1, foundAfter: steps };
     this.failures.push(failure);
     this.#uninvestigated.push(failure);
-    this.listener(failure, "found");
+    this.options.onFailure(failure, "found");
   }
 
   #countAgain(failure: Failure, run: Run): void {
@@ -175,7 +199,7 @@ export class FailureList {
     try {
       await investigate(failure, this.options);
     } finally {
-      this.listener(failure, "investigated");
+      this.options.onFailure(failure, "investigated");
     }
   }
 

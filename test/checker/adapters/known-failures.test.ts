@@ -34,7 +34,7 @@ slowTest("a known panic is counted, and hides no other", async (context) => {
   expect(found.failures).toHaveLength(1);
 
   const { code, out } = await testAdapter(
-    "--steps 2000 --seed 2 --known",
+    "--steps 2000 --seed 2 --without restart --known",
     soloCommand("old-bug"),
     known,
   );
@@ -67,7 +67,11 @@ slowTest("a panic that release 1.4 has saved is known too", async () => {
 slowTest("a clean search says that a failure in its folder is an earlier one", async (context) => {
   const out = createTempDirectory(context);
   await testAdapter("--first --out", soloCommand("old-bug"), out);
-  const { code, out: screen } = await testAdapter("--steps 500 --out", soloCommand("mended"), out);
+  const { code, out: screen } = await testAdapter(
+    "--steps 500 --without restart --out",
+    soloCommand("mended"),
+    out,
+  );
   for (const text of [unwrap(screen), readFileSync(join(out, "index.html"), "utf8")])
     expect(text).toMatch(/not from this search: .*NoPanic\.json/);
   expect(code).toBe(0);

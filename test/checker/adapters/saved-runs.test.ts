@@ -40,21 +40,6 @@ for (const name of readdirSync(archive)) {
   });
 }
 
-test("a replay on a mended library passes, and says what differs", async () => {
-  const { code, out } = await replay(join(archive, "ElectionSafety.json"), []);
-  expect(unwrap(out)).toMatch(
-    /^PASS ElectionSafety did not fail again in 10 replays .* In step \d+ of \d+, at member \d, "sent" is \[\] instead of \[Granted to \d\]/,
-  );
-  expect(code).toBe(0);
-});
-
-test("the absence of a failure that seldom came back decides nothing", async (context) => {
-  const path = editRun(context, { replays: { count: 10, reproduced: 1 } });
-  const { code, out } = await replay(path, ["reads"], "--skip", "LinearizableReads");
-  expect(unwrap(out)).toMatch(/^UNKNOWN .* it came back in only 1 of 10 replays/);
-  expect(code).toBe(3);
-});
-
 slowTest("the table of a long run has only its last events", async (context) => {
   const count = 5000;
   const refusedWrites = Array.from({ length: count }, (_, i) => ({

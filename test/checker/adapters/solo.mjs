@@ -24,7 +24,7 @@ const flaws = {
     throw new Error(`cannot log in with ${args.at(-1).split("=")[1]}`);
   },
 };
-flaws.locks = flaws["old-bug"];
+flaws.locks = flaws.pauses = flaws.logs = flaws["old-bug"];
 
 function answer({ op, cluster: id, seed, arg }) {
   if (op === "hello") {

@@ -196,7 +196,7 @@ function describe(cluster, member) {
     const body = cluster.messages.push({ ...message, position }) - 1;
     return {
       to: message.to,
-      type: message.type,
+      type: has("renamed") ? `Raft${message.type}` : message.type,
       body,
       note: flags.get("note") ?? `term ${message.term}`,
     };

@@ -10,7 +10,7 @@ import { variantFileSchema, scenarioFileSchema } from "#traces/format/input-file
 import { logValidationReportSchema } from "#traces/format/validation-report.ts";
 import { linearizabilityReportSchema } from "#checker/jepsen/schema.ts";
 import { savedRunSchema } from "#checker/adapters/failures/saved-run.ts";
-import { testReportSchema } from "#checker/adapters/report/schema.ts";
+import { replayReportSchema, testReportSchema } from "#checker/adapters/report/schema.ts";
 import { incidentReportSchema } from "#checker/incident/schema.ts";
 
 export const schemasByFormat: Record<string, DocumentSchema> = {
@@ -23,6 +23,7 @@ export const schemasByFormat: Record<string, DocumentSchema> = {
   "quorate-incident": incidentReportSchema,
   "quorate-run": savedRunSchema,
   "quorate-test-report": testReportSchema,
+  "quorate-test-replay": replayReportSchema,
 };
 
 export const parseByFormat = (format: string, text: string): Result<unknown> =>

@@ -1,0 +1,60 @@
+/**
+ * Decides whether two failing runs show the same bug. Their properties must agree, and so must the words of a
+ * panic. Other violations have no such text, so they are told apart by what is unusual about the member that
+ * violates the property: a stale read at a sole voter is another bug than one at a leader that has been removed.
+ *
+ * A long run has many such *circumstances* by chance, and shrinking leaves those that its bug needs. So a shrunk
+ * failure covers each run that has at least its circumstances.
+ */
+
+import { isSubset, range } from "es-toolkit";
+
+import { identifyFailure, type PropertyName } from "#checker/adapters/run/properties.ts";
+import type { Run } from "#checker/adapters/run/run.ts";
+import type { Schedule } from "#checker/adapters/run/schedule.ts";
+import { listReactions } from "./differences.ts";
+import type { SavedRun } from "./saved-run.ts";
+
+export interface FailureIdentity {
+  readonly key: string;
+  readonly circumstances: ("soleVoter" | "noVoter" | "stalled")[];
+}
+
+export const covers = (general: FailureIdentity, special: FailureIdentity): boolean =>
+  general.key === special.key && isSubset(special.circumstances, general.circumstances);
+
+export function identifyRun({ violation, schedule, states }: Run): FailureIdentity {
+  const { key, property } = violation!;
+  return { key, circumstances: listCircumstances(property, schedule, (id) => states[id]!.voters) };
+}
+
+export function identifySavedRun(saved: SavedRun): FailureIdentity {
+  const reactions = listReactions(saved).flat();
+  const findVoters = (id: number) =>
+    reactions.findLast(({ member }) => member === id)?.after.voters;
+  return {
+    key: identifyFailure(saved),
+    circumstances: listCircumstances(saved.property, saved, findVoters),
+  };
+}
+
+function listCircumstances(
+  property: PropertyName,
+  { setup, steps, recovery }: Schedule,
+  findVoters: (member: number) => readonly number[] | undefined,
+): FailureIdentity["circumstances"] {
+  const member = steps.at(-1)?.member;
+  // No single member is to blame for a recovery.
+  if (member === undefined || property === "NoPanic" || recovery !== undefined) return [];
+
+  const circumstances: FailureIdentity["circumstances"] = [];
+  const voters = findVoters(member) ?? range(1, setup.voters + 1);
+  if (!voters.includes(member)) circumstances.push("noVoter");
+  else if (voters.length === 1) circumstances.push("soleVoter");
+
+  const last = steps.findLast(
+    (step) => step.member === member && ["stall", "sync", "restart"].includes(step.op),
+  );
+  if (last?.op === "stall") circumstances.push("stalled");
+  return circumstances;
+}

@@ -1,0 +1,259 @@
+/**
+ * Decides whether a saved failure is still there, in an adapter that the user has named.
+ *
+ * The saved steps are repeated first. That they no longer fail shows little, since nearly any change to the
+ * messages can cause that. So the runs near them are searched too, and the failure counts as gone only if that
+ * finds nothing, and the replay has reached the situation in which the library used to go wrong.
+ */
+
+import { maxBy, noop, range } from "es-toolkit";
+
+import {
+  findDetour,
+  findDifference,
+  type Difference,
+} from "#checker/adapters/failures/differences.ts";
+import { identifySavedRun } from "#checker/adapters/failures/identity.ts";
+import {
+  hasEnoughReplays,
+  investigate,
+  isConfirmed,
+  patience,
+  repeatRun,
+  type Failure,
+} from "#checker/adapters/failures/investigate.ts";
+import { recordRun } from "#checker/adapters/failures/record.ts";
+import type { Replays, SavedRun } from "#checker/adapters/failures/saved-run.ts";
+import { AdapterPool, type AdapterOptions } from "#checker/adapters/protocol/pool.ts";
+import { maxMembers, optionalOps, type Hello } from "#checker/adapters/protocol/schema.ts";
+import { explainMissingProperty } from "#checker/adapters/report/documents.ts";
+import {
+  identifyFailure,
+  propertyNames,
+  type PropertyName,
+} from "#checker/adapters/run/properties.ts";
+import type { Run } from "#checker/adapters/run/run.ts";
+import { stepOps, type Schedule } from "#checker/adapters/run/schedule.ts";
+import { removableNames } from "#checker/adapters/search/permission.ts";
+import { searchAdapter, type SearchOptions } from "#checker/adapters/search/search.ts";
+import { LimitReachedError } from "#checker/core/explore/limits.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
+import { Neighborhood } from "./neighborhood.ts";
+
+export interface SavedRunOptions extends AdapterOptions {
+  readonly skip: readonly PropertyName[];
+  /** Whether to shrink the run if it fails again. */
+  readonly shrinks: boolean;
+}
+
+/** All that trying a saved run has shown. */
+export interface Trial {
+  /** The adapter's answer today, or null if it has given none. */
+  hello: Hello | null;
+  /** The replays of the saved steps. */
+  readonly runs: Run[];
+  /** Where the replay that has got furthest differs from the saved run. */
+  difference: Difference | null;
+  /** The size of the search near the saved run. */
+  nearbySteps: number;
+  finding: ReplayFinding;
+}
+
+export type ReplayFinding =
+  | { readonly kind: "gone" | "skipped" | "stopped" | "excused" }
+  | { readonly kind: "failed" | "failedNearby" | "suspectedNearby"; readonly failure: Failure }
+  | { readonly kind: "strayed"; readonly detour: Difference }
+  | { readonly kind: "notChecked"; readonly reason: string }
+  | { readonly kind: "rare"; readonly replays: Replays };
+
+/** Steps that went exactly as before leave little doubt, and a folder of runs must be quick to replay. */
+const nearbySteps = { unchanged: 5000, changed: 40_000 };
+
+/** @throws UsageError if the adapter does not start, gives a wrong answer, or lacks a command of the run. */
+export async function trySavedRun(saved: SavedRun, options: SavedRunOptions): Promise<Trial> {
+  const trial: Trial = {
+    hello: null,
+    runs: [],
+    difference: null,
+    nearbySteps: 0,
+    finding: { kind: "skipped" },
+  };
+  if (options.skip.includes(saved.property)) return trial;
+
+  try {
+    await repeatSteps(saved, options, trial);
+  } catch (error) {
+    if (!(error instanceof LimitReachedError)) throw error;
+  }
+  const failure = selectFailure(saved, trial.runs);
+  const shown = failure ? [failure.run] : trial.runs;
+  trial.difference = selectLatest(shown.map((run) => findDifference(saved, recordRun(run))));
+
+  if (failure !== null) {
+    if (options.shrinks) await shrinkAgain(failure, options);
+    trial.finding = { kind: "failed", failure };
+  } else if (options.limits.isReached()) {
+    trial.finding = { kind: "stopped" };
+  } else {
+    trial.finding = await judgeAbsence(saved, options, trial);
+  }
+  return trial;
+}
+
+async function repeatSteps(saved: SavedRun, options: SavedRunOptions, trial: Trial): Promise<void> {
+  options.limits.throwIfReached();
+  // One process serves all of this, so that a debugger has to attach only once.
+  await using pool = new AdapterPool({ ...options, waitsForDebugger: saved.variety !== "hang" });
+  const hello = (trial.hello = await pool.greet());
+  rejectMissingOps(saved, hello);
+
+  // The recovery asks only for what the search was allowed to.
+  const ops = hello.ops?.filter((op) => saved.hello.ops?.includes(op)) ?? [];
+  const skip = [...saved.skip, ...options.skip];
+  const rules = {
+    hello: { ...hello, ops },
+    skip,
+    maxRounds: saved.maxRounds,
+    patience: patience.full,
+  };
+  const { runs } = trial;
+  await repeatRun(
+    toSchedule(saved),
+    { ...options, ...rules, pool, lanes: 1, jobs: 1 },
+    (run, replayer) => {
+      runs.push(run);
+      const reproduced = runs.filter(({ violation }) => violation !== undefined).length;
+      // Nobody wants to meet their breakpoints ten times.
+      return pool.hasWaited || hasEnoughReplays({ count: runs.length, reproduced }, replayer);
+    },
+  );
+}
+
+function rejectMissingOps(saved: SavedRun, { ops }: Hello): void {
+  // A connection can break without the adapter being told.
+  const missing = optionalOps.find(
+    (op) => op !== "disconnect" && listUsedMoves(saved).includes(op) && !ops?.includes(op),
+  );
+  if (missing !== undefined)
+    throw new UsageError(
+      `the run needs the command "${missing}", which this adapter does not list.`,
+    );
+}
+
+const listUsedMoves = ({ steps, recovery }: SavedRun): string[] => [
+  ...[...steps, ...(recovery?.steps ?? [])].map(({ op }) => op),
+  ...(recovery?.tasks ?? []),
+];
+
+function toSchedule({ setup: { note, ...setup }, steps, recovery }: SavedRun): Schedule {
+  return {
+    setup,
+    steps: steps.map(({ outcomes, ...step }) => step),
+    recovery: recovery && { seed: recovery.seed, down: recovery.down, tasks: recovery.tasks },
+  };
+}
+
+/** Returns the saved failure if a replay has shown it, or else the first other one. */
+function selectFailure(saved: SavedRun, runs: readonly Run[]): Failure | null {
+  const run =
+    runs.find(({ violation }) => violation?.key === identifyFailure(saved)) ??
+    runs.find(({ violation }) => violation !== undefined);
+  if (run === undefined) return null;
+  const reproduced = runs.filter(({ violation }) => violation?.key === run.violation!.key).length;
+  const replays = { count: runs.length, reproduced };
+  return { run, replays, isShrunk: saved.isShrunk, runs: reproduced, foundAfter: 0 };
+}
+
+/** A library with threads may go another way in some replays only. */
+const selectLatest = (differences: readonly (Difference | null)[]): Difference | null =>
+  maxBy(differences, (difference) => difference?.step ?? Infinity) ?? null;
+
+async function shrinkAgain(failure: Failure, options: SavedRunOptions): Promise<void> {
+  const { hello, skip, maxRounds } = failure.run.options;
+  const rules = { hello, skip, maxRounds, patience: patience.full };
+  const sizes = hello.sizes ?? range(1, maxMembers + 1);
+  try {
+    await investigate(failure, {
+      ...options,
+      ...rules,
+      onTraffic: undefined,
+      lanes: 1,
+      jobs: 1,
+      sizes,
+    });
+  } catch (error) {
+    if (!(error instanceof LimitReachedError)) throw error;
+  }
+}
+
+async function judgeAbsence(
+  saved: SavedRun,
+  options: SavedRunOptions,
+  trial: Trial,
+): Promise<ReplayFinding> {
+  if (trial.runs.some(({ recovery }) => recovery?.isExcused)) return { kind: "excused" };
+
+  const detour = selectLatest(trial.runs.map((run) => findDetour(saved, recordRun(run))));
+  const neighborhood = new Neighborhood(saved, detour?.reaction);
+  const search = {
+    ...planNearbySearch(saved, options, trial),
+    origin: neighborhood,
+    onRun: neighborhood.noteRun,
+  };
+  const result = await searchAdapter(search);
+  trial.nearbySteps = result.steps;
+
+  const failure = result.failures.find(isConfirmed);
+  if (failure) return { kind: "failedNearby", failure };
+  if (result.failures[0]) return { kind: "suspectedNearby", failure: result.failures[0] };
+  if (result.earlyEnd !== null || result.hasCutRecovery) return { kind: "stopped" };
+  if (detour && !isAtFault(detour, saved, neighborhood)) return { kind: "strayed", detour };
+
+  const reason = explainMissingProperty(saved.property, result, search);
+  if (reason !== null) return { kind: "notChecked", reason };
+  // A failure that came back only now and then may well stay away ten times.
+  const { replays } = saved;
+  return 2 * replays.reproduced < replays.count ? { kind: "rare", replays } : { kind: "gone" };
+}
+
+function planNearbySearch(saved: SavedRun, options: SavedRunOptions, trial: Trial): SearchOptions {
+  const { property, recovery, setup, maxRounds } = saved;
+  const isUnchanged =
+    trial.difference === null && !recovery && trial.runs[0]!.optionsNote === setup.note;
+  // The search that found the run may have been told to leave out any fault that the run does not have.
+  const faults = [...stepOps, "incident"].filter((name) => !listUsedMoves(saved).includes(name));
+  const isListed = (name: string): boolean =>
+    optionalOps.every((op) => op !== name || trial.hello!.ops?.includes(op));
+
+  return {
+    ...options,
+    onTraffic: undefined,
+    steps: isUnchanged ? nearbySteps.unchanged : nearbySteps.changed,
+    seed: 1,
+    jobs: 1,
+    members: [setup.voters],
+    maxRounds,
+    // Another failure must neither be taken for this one, nor end the runs that would reach it.
+    skip: propertyNames.filter((name) => name !== property),
+    // A cluster that is stuck for the same reason may now miss another goal.
+    sought: recovery ? undefined : identifySavedRun(saved),
+    without: removableNames.filter(
+      (name) => name === "sweep" || (faults.includes(name) && isListed(name)),
+    ),
+    stopsAtFirst: true,
+    onFailure: noop,
+  };
+}
+
+/** Tests whether the first step that goes differently can be the one in which the library used to go wrong. */
+function isAtFault(
+  { step, reaction }: Difference,
+  saved: SavedRun,
+  neighborhood: Neighborhood,
+): boolean {
+  if (step === 0 || reaction === undefined) return false;
+  // All that led up to the violation has happened again.
+  if (step === saved.steps.length && !saved.recovery) return true;
+  // A fix of what a restart forgets changes every restart.
+  return reaction.step!.op === "restart" || neighborhood.hasSeenMissedReaction;
+}

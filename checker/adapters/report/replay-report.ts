@@ -1,0 +1,113 @@
+/** Builds the report of `quorate replay` with an adapter. It has one result for each saved run. */
+
+import { compact } from "es-toolkit";
+
+import type { SavedFile } from "#checker/adapters/failures/saved-files.ts";
+import type { SavedRun } from "#checker/adapters/failures/saved-run.ts";
+import type { ReplayFinding, Trial } from "#checker/adapters/replay/replay-saved.ts";
+import type { Difference } from "#checker/adapters/failures/differences.ts";
+import { combineAnswers, decide } from "#checker/answer/decide.ts";
+import { formatCountWithNoun, formatWithThousandsSeparators } from "#traces/util/format.ts";
+import { identifyAdapter, toSavedRun } from "./documents.ts";
+import type { ReplayedRun, ReplayReport } from "./schema.ts";
+import { describeFailure } from "./wording.ts";
+
+export interface TriedFile extends SavedFile {
+  readonly trial: Trial;
+  /** Where its failing run has been saved anew. */
+  readonly savedAs: string | undefined;
+}
+
+const verdicts: Readonly<Record<ReplayFinding["kind"], ReplayedRun["verdict"]>> = {
+  failed: "violated",
+  failedNearby: "violated",
+  gone: "none found",
+  suspectedNearby: "unknown",
+  strayed: "unknown",
+  rare: "unknown",
+  stopped: "unknown",
+  excused: "unknown",
+  notChecked: "unknown",
+  skipped: "unknown",
+};
+
+export function buildReplayReport(
+  files: readonly TriedFile[],
+  command: readonly string[],
+  seconds: number,
+): ReplayReport {
+  const results = files.map(toResult);
+  return {
+    format: "quorate-test-replay",
+    version: 1,
+    answer: combineAnswers(results.map(({ answer }) => answer)),
+    ...identifyAdapter(command, files.find(({ trial }) => trial.hello)?.trial.hello ?? null),
+    results,
+    run: { seconds: Number(seconds.toFixed(1)) },
+  };
+}
+
+function toResult({ path, saved, trial, savedAs }: TriedFile): ReplayedRun {
+  const result = { property: saved.property, verdict: verdicts[trial.finding.kind] };
+  return {
+    file: path,
+    answer: decide([result]).answer,
+    ...result,
+    reason: describeFinding(saved, trial),
+    replays: trial.runs.length,
+    nearbySteps: trial.nearbySteps,
+    differences: listDifferences(saved, trial),
+    ...(savedAs !== undefined && { savedAs }),
+  };
+}
+
+/** Returns the run that has failed, in a replay or near one. */
+export const findFailingRun = ({ finding }: Trial): SavedRun | undefined =>
+  "failure" in finding ? toSavedRun(finding.failure) : undefined;
+
+function describeFinding(saved: SavedRun, trial: Trial): string {
+  const { finding, runs } = trial;
+  const { property } = saved;
+  const nearby = `${formatWithThousandsSeparators(trial.nearbySteps)} steps near them`;
+  const absence = `${property} did not fail again in ${formatCountWithNoun(runs.length, "replay")}`;
+  switch (finding.kind) {
+    case "failed":
+      return describeFailure(findFailingRun(trial)!);
+    case "failedNearby":
+    case "suspectedNearby":
+      return `${describeFailure(findFailingRun(trial)!)} This is a run near the saved one, which no longer fails.`;
+    case "gone":
+      return `${absence}, nor in ${nearby}.`;
+    case "strayed":
+      return `The saved run no longer applies: ${describeDifference(finding.detour, saved)}. ${absence}, nor in ${nearby}.`;
+    case "rare":
+      return `${absence}. But when it was found, it came back in only ${finding.replays.reproduced} of ${finding.replays.count} replays.`;
+    case "stopped":
+      return `${absence}, but a limit, an interruption or a hang has ended the search near them.`;
+    case "excused":
+      return `The cluster is still stuck, in a way that --skip or the adapter's "limits" excuse.`;
+    case "notChecked":
+      return `${property} was not checked, ${finding.reason}.`;
+    case "skipped":
+      return `${property} was not checked, since --skip leaves it out.`;
+  }
+}
+
+const describeDifference = ({ step, text }: Difference, { steps }: SavedRun): string =>
+  `${step === 0 ? "at the start" : `in step ${step} of ${steps.length}`}, ${text}`;
+
+function listDifferences(saved: SavedRun, trial: Trial): string[] {
+  const { hello, runs, difference, finding } = trial;
+  const { network = "any" } = saved.hello;
+  const { note } = saved.setup;
+  const failed = findFailingRun(trial);
+  const place = difference && finding.kind !== "strayed" && describeDifference(difference, saved);
+  return compact([
+    failed && failed.property !== saved.property && `It then violated ${saved.property}.`,
+    hello &&
+      hello.network !== network &&
+      `Its network was "${network}", and is now "${hello.network}".`,
+    runs[0] && note !== undefined && runs[0].optionsNote !== note && `Its options were: ${note}`,
+    place && `${place[0]!.toUpperCase()}${place.slice(1)}.`,
+  ]);
+}
