@@ -66,8 +66,9 @@ export async function runIncident(
 
   const { incident, writeError } = await explainAndCompare(history, options, limits, folder, out);
   const { report } = incident;
+  const results = formatModelResults(report, folder !== null && writeError === null);
   if (format === "json") out(serializeQuorateDocument(report).trimEnd());
-  else if (report.match !== null || report.steps.length > 0) out(`\n${formatModelResults(report)}`);
+  else if (results !== "") out(`\n${results}`);
 
   if (writeError !== null) throw writeError;
   if (folder !== null) {
@@ -115,7 +116,7 @@ async function explainAndCompare(
   try {
     pool.warmUp(2);
     const explained = await explainIncident(history, options, limits);
-    if (options.format === "text") out(formatExplanation(explained.report));
+    if (options.format === "text") out(formatExplanation(explained.report, folder !== null));
     const [writeError] = await attemptAsync<void, Error>(() => saveTrace(explained, folder));
 
     // After Ctrl-C, the rows that are still open are unknown, and the report is written all the same.

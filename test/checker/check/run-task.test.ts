@@ -373,7 +373,7 @@ test.for<[string, Finding[], object]>([
   [
     "a complete search",
     [holds(rounds, worst("exact", 3, collisions))],
-    { worst: 3, ...collisions },
+    { lowerBound: 3, ...collisions },
   ],
   ["a proof", [holds(rounds, worst("atMost"))], { upperBound: 3 }],
   [

@@ -7,6 +7,7 @@ import { formatExplanation, formatModelResults } from "#checker/cli/output/incid
 import { terminalColors } from "#checker/cli/output/terminal.ts";
 import { formatReportNote, formatValidationReport } from "#checker/cli/output/validation-report.ts";
 import type { IncidentReport, OutageSummary, RemedyTable } from "#checker/incident/schema.ts";
+import { upgradeGuideUrl } from "#checker/incident/wording/advice.ts";
 import { recoveryGuideLink } from "#checker/incident/wording/unexplained.ts";
 import type { LogValidationReport } from "#traces/format/validation-report.ts";
 
@@ -175,6 +176,14 @@ test.for<[string, Partial<IncidentReport>, string[]]>([
 ])("the results of the model with %s (red is in capitals)", ([, fields, lines]) => {
   vi.spyOn(terminalColors, "red").mockImplementation((text) => String(text).toUpperCase());
   expect(formatModelResults({ ...quiet, ...fields }).split("\n")).toEqual(lines);
+});
+
+test("the steps of an upgrade are left to the page, if there is one", () => {
+  const report = { ...quiet, fixes: ["Upgrade."], steps: [`Read ${upgradeGuideUrl}`] };
+  expect(formatExplanation(report, true)).toContain("Follow the report's steps");
+  expect(formatModelResults(report, true)).toBe("");
+  expect(formatModelResults(report, false)).toContain("1. Read");
+  expect(formatModelResults({ ...report, steps: ["Restart."] }, true)).toContain("1. Restart.");
 });
 
 const validate = (fields: Partial<LogValidationReport>) =>
