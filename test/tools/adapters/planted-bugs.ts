@@ -122,7 +122,7 @@ export const plantedBugs: Readonly<Record<string, Edit>> = {
   "stable-despite-term-ee0757a": ["log_unstable.go", "if gt != id.term {", "if !ON && gt != id.term {"],
   "stranger-campaigns-7c8872a": ["raft.go", "return pr != nil && !pr.IsLearner", "if ON && pr == nil { return true }; $&"],
   "late-snapshot-report-c2d6376": ["raft.go", "if pr == nil {\n\t\tr.logger.Debugf(\"%x no progress", "if pr == nil && !(ON && m.GetType() == pb.MsgSnapStatus) { r.logger.Debugf(\"%x no progress"],
-  "empty-append-after-compaction-76f1249": ["raft.go", "prevTerm, err := r.raftLog.term(prevIndex)", "$&; if ON { err = nil }"],
+  "missing-entry-has-term-0-76f1249": ["log.go", "if i+1 < l.firstIndex() {", "if ON && (i+1 < l.firstIndex() || i > l.lastIndex()) { return 0, nil }; $&"],
   "snapshot-makes-no-learner-2f28e8a": ["raft.go", "if !found {", "if !found || ON && !r.isLearner && slices.Contains(cs.Learners, r.id) {"],
   "ignored-change-fills-backlog-a370b6f": ["raft.go", "m.GetEntries()[i] = &pb.Entry{Type: pb.EntryNormal.Enum()}", "if ON { r.uncommittedSize += payloadSize(e) }; $&"],
 };
