@@ -5,8 +5,9 @@
  * always does what a click would do, even if that is only to say why a move is impossible.
  */
 
-import { useRef, useState } from "preact/hooks";
+import { useState } from "preact/hooks";
 
+import { KeyHelp } from "#traces/render/html/key-help.tsx";
 import { useKeyboardShortcuts } from "#traces/render/html/page-helpers.tsx";
 
 const shortcuts = {
@@ -68,31 +69,16 @@ export function useMoveKeys(names: readonly string[], say: (text: string) => voi
   return target;
 }
 
-const allKeys = [
+const moveKeys = [
   { key: "1–7", text: "Choose and underline the member, from the left" },
   ...Object.values(shortcuts),
-  { key: "P", text: "Play or pause (also Space)" },
-  { key: "← →", text: "Previous or next row (also k and j)" },
-  { key: "e", text: "Show every step" },
 ];
 
-export function Help() {
-  const help = useRef<HTMLDivElement>(null);
-  useKeyboardShortcuts({ "?": () => void help.current!.togglePopover() });
-  return (
-    <div ref={help} id="help" popover="auto">
-      <dl>
-        {allKeys.map(({ key, text }) => (
-          <div key={key}>
-            <dt>{key}</dt>
-            <dd>{text}</dd>
-          </div>
-        ))}
-      </dl>
-      <p>
-        Each step of a branch is checked against the built-in safety invariants, and no other
-        property. If the network forbids a move, it is widened as far as the move needs.
-      </p>
-    </div>
-  );
-}
+export const Help = () => (
+  <KeyHelp keys={moveKeys}>
+    <p>
+      Each step of a branch is checked against the built-in safety invariants, and no other
+      property. If the network forbids a move, it is widened as far as the move needs.
+    </p>
+  </KeyHelp>
+);

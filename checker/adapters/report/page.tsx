@@ -1,12 +1,16 @@
-/** Renders the page of a search: its answer, what it has covered, and each failure with its sequence diagram. */
+/** Renders the page of a search: its failures in the viewer, or else only what it has covered. */
+
+import { basename } from "node:path";
+
+import { compact, pick, upperFirst } from "es-toolkit";
 
 import type { SavedRun } from "#checker/adapters/failures/saved-run.ts";
-import { escapeInvisibleCharacters } from "#traces/render/html/page-data.ts";
-import { CommandBlock, Prose } from "#traces/render/html/page-helpers.tsx";
-import { renderDocument } from "#traces/render/html/page.tsx";
-import { RunDiagram } from "./diagram.tsx";
-import { formatRunTable } from "./run-table.ts";
-import type { TestReport } from "./schema.ts";
+import { Prose } from "#traces/render/html/page-helpers.tsx";
+import { renderDocument, renderInteractivePage } from "#traces/render/html/page.tsx";
+import { endSentence, formatCountWithNoun } from "#traces/util/format.ts";
+import { quorateVersion } from "#traces/util/version.ts";
+import type { ReportedFailure, TestReport } from "./schema.ts";
+import { Definitions, TestViewer, type ShownFailure } from "./viewer.tsx";
 import {
   describeFailure,
   describeSearch,
@@ -20,65 +24,69 @@ export function renderTestPage(report: TestReport, runs: readonly SavedRun[]): P
   const headline = stateHeadline(report);
   const title =
     report.answer === "pass" ? headline : `${report.answer.toUpperCase()} · ${headline}`;
-  const coverage = Object.entries({ Checked: describeSearch(report), ...listCoverage(report) });
+  const coverage = {
+    Checked: [...describeSearch(report), describeOrigin(report)],
+    ...listCoverage(report),
+  };
 
+  if (runs.length > 0) {
+    const failures = runs.map((run, i) => presentFailure(run, report.failures[i]!, report));
+    const data = { failures, coverage };
+    const body = <TestViewer data={data} opensAt={0} />;
+    return renderInteractivePage({ title, body, bundle: "test-viewer.js", data });
+  }
   return renderDocument(
     title,
     <main class="report">
       <h1>
         <Prose text={title} />
       </h1>
-      <table class="verdicts">
-        {coverage.flatMap(([label, texts]) =>
-          texts.map((text, i) => (
-            <tr>
-              {i === 0 && (
-                <th scope="row" rowSpan={texts.length}>
-                  {label}
-                </th>
-              )}
-              <td style={{ textAlign: "left" }}>
-                <Prose text={text} />
-              </td>
-            </tr>
-          )),
-        )}
-      </table>
-      {runs.map((run, i) => (
-        <FailureSection run={run} file={report.failures[i]!.file} />
-      ))}
+      <Definitions texts={coverage} />
     </main>,
   );
 }
 
-function FailureSection({
-  run,
-  file,
-}: {
-  readonly run: SavedRun;
-  readonly file: string | undefined;
-}) {
-  return (
-    <section>
-      <h2>{run.replays.reproduced > 0 ? "Failure" : "Not confirmed"}</h2>
-      <p>
-        <Prose text={describeFailure(run)} />
-      </p>
-      {run.setup.note !== undefined && (
-        <p class="bounds">
-          <Prose text={`Options: ${run.setup.note}`} />
-        </p>
-      )}
-      {file !== undefined && <CommandBlock command={formatReplayCommand(file)} />}
-      <Preformatted lines={formatRunTable(run)} />
-      {run.errorOutput?.length ? <Preformatted lines={run.errorOutput} /> : null}
-      <RunDiagram run={run} />
-    </section>
-  );
+const describeOrigin = ({ seed }: TestReport): string => `Seed ${seed}, quorate ${quorateVersion}.`;
+
+function presentFailure(
+  run: SavedRun,
+  { file, verdict }: ReportedFailure,
+  report: TestReport,
+): ShownFailure {
+  const { property, setup, steps, hello, errorOutput = [] } = run;
+  const network = hello.network ?? "any";
+  const facts = compact([
+    setup.note && endSentence(`Options: ${setup.note}`),
+    `Network: ${network}.`,
+    `Length: ${formatCountWithNoun(steps.length, "step")}${run.recovery ? ", and a recovery" : ""}.`,
+    describeOrigin(report),
+  ]);
+  return {
+    run: {
+      ...pick(run, ["property", "setup", "start", "steps", "recovery"]),
+      hello: pick(hello, ["network"]),
+    },
+    header: {
+      title: verdict === "violated" ? `FAIL · ${property}` : `UNKNOWN · ${property}, not confirmed`,
+      paragraphs: [upperFirst(describeFailure(run).slice(`${property}: `.length))],
+      subtitle: facts.join(" "),
+      // The run is saved beside the page.
+      links:
+        file === undefined ? [] : [{ text: "Saved run", href: encodeURIComponent(basename(file)) }],
+    },
+    command: file && formatReplayCommand(file),
+    setup: {
+      Options: compact([setup.note]),
+      Network: [network],
+      Roles: hasCandidate(run)
+        ? []
+        : ['no answer has "candidate", so a candidate looks like a follower'],
+    },
+    errorOutput,
+  };
 }
 
-const Preformatted = ({ lines }: { readonly lines: readonly string[] }) => (
-  <pre style={{ overflowX: "auto" }} tabIndex={0}>
-    {lines.map(escapeInvisibleCharacters).join("\n")}
-  </pre>
-);
+const hasCandidate = ({ steps, recovery }: SavedRun): boolean =>
+  [...steps, ...(recovery?.steps ?? [])].some(({ outcomes }) =>
+    outcomes.some(({ state }) => state?.candidate),
+  );

@@ -15,13 +15,11 @@ import { receivedMessageOf } from "#traces/render/messages.ts";
 import type { MemberStatesByName } from "#traces/render/timeline.ts";
 import type { TraceTimelineStep } from "#traces/render/trace-timeline.ts";
 import { formatList } from "#traces/util/format.ts";
-import type { Row } from "#traces/render/table/layout.ts";
+import { createRemark, type Row } from "#traces/render/table/layout.ts";
 import type { TableEvent } from "./table-events.ts";
 
 /** The label of a row that says how the step above it differs from the base. */
 export const differenceLabel = "*";
-
-export const createRemark = (text: string, label = ""): Row => ({ kind: "remark", label, text });
 
 /** Returns the row of the initial states, and a remark for each member that lacks a link. */
 export function listStartRows(initial: MemberStatesByName): Row[] {

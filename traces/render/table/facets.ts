@@ -17,11 +17,12 @@ const roleLetters = { follower: "F", preCandidate: "P", candidate: "C", leader: 
 export function createRoleFacet(states: readonly PartialMemberState[], showsVotes: boolean): Facet {
   const hasPreCandidate = states.some(({ role }) => role === "preCandidate");
   const roles = `Follower, ${hasPreCandidate ? "Pre-candidate, " : ""}Candidate, Leader`;
-  const rest = showsVotes ? ", term and vote" : " and term";
+  const term = states.some((state) => state.term !== undefined) ? " and term" : "";
+  const rest = showsVotes ? ", term and vote" : term;
   return {
     format({ up, role, term, vote }) {
       if (!up) return "down";
-      const text = `${roleLetters[role!]} ${term}`;
+      const text = `${roleLetters[role!]} ${term ?? ""}`.trimEnd();
       return showsVotes ? `${text} ${vote ?? "-"}` : text;
     },
     legend: `Cells show role (${roles})${rest}. A dot means no change.`,
@@ -37,8 +38,27 @@ const logMarks = {
   "…": "A … stands for earlier entries.",
 };
 
+/** A longer log would be listed as "… (151x1034)|", which tells neither where it ends nor what differs. */
+const maxListedEntries = 1000;
+
+function formatLogEnd({ log, commit }: PartialMemberState): string {
+  if (log === undefined) return "?";
+  const { term, last } = log.runs.at(-1) ?? log.base;
+  return `${term}@${last}\ncommit ${commit ?? "?"}`;
+}
+
+const logEndFacet: Facet = {
+  format: formatLogEnd,
+  legend: "A log such as 2@7 ends with an entry of term 2 at index 7.",
+};
+
 export function createLogFacet(states: readonly PartialMemberState[], maxCellWidth: number): Facet {
-  const format = ({ log, commit }: PartialMemberState): string => formatLog(log!, commit);
+  const ends = states.flatMap((state) => formatLogEnd(state).split("\n"));
+  const isLong = states.some(({ log }) => (log!.runs.at(-1) ?? log!.base).last > maxListedEntries);
+  if (isLong && ends.every(({ length }) => length <= maxCellWidth)) return logEndFacet;
+
+  const format = ({ log, commit }: PartialMemberState): string =>
+    log ? formatLog(log, commit) : "?";
   const logs = states.map(format);
 
   // While every term has one digit, a long log can do without spaces.
@@ -75,7 +95,7 @@ export function createMembershipFacet(
 /** Returns the letter for `name` in the membership that is in effect at the member with this state. */
 function chooseMembershipLetter(name: string, state: PartialMemberState): string {
   const membership = computeMembership(state);
-  if (membership === undefined) return "v";
+  if (membership === undefined) return state.reported ? "?" : "v";
   if (membership.learners.includes(name)) return "l";
 
   const isNewVoter = membership.voters.includes(name);

@@ -12,40 +12,43 @@
 import { sum, zip } from "es-toolkit";
 
 import type { PartialMemberState } from "#traces/format/election-events.ts";
+import type { MemberStatesByName } from "#traces/render/timeline.ts";
 import { wrapText } from "#traces/util/format.ts";
 
-/** A part of a member's state that takes one line of its cell. */
-export interface Facet<State = PartialMemberState> {
-  readonly format: (state: State) => string;
+/** A part of a member's state that takes a line or two of its cell. */
+export interface Facet {
+  readonly format: (state: PartialMemberState) => string;
   readonly legend: string;
   /** Whether a text that is too wide is cut at the front, since its end matters more. */
   readonly mayLoseBeginning?: true;
 }
 
-type StatesByName<State> = ReadonlyMap<string, State>;
-
-export type Row<State = PartialMemberState> = {
+export type Row = {
   /** What the column "#" shows: the number of an event, or a mark. */
   readonly label: string;
   readonly text: string;
 } & (
   | { readonly kind: "remark" }
   /** The states at the start or the end. */
-  | { readonly kind: "states"; readonly timeMs: number | null; readonly after: StatesByName<State> }
+  | { readonly kind: "states"; readonly timeMs: number | null; readonly after: MemberStatesByName }
   | {
       readonly kind: "event";
       readonly timeMs: number | null;
       /** The cells show only what has changed since these states. */
-      readonly before: StatesByName<State>;
-      readonly after: StatesByName<State>;
+      readonly before: MemberStatesByName;
+      readonly after: MemberStatesByName;
     }
 );
 
-interface TableShape<State> {
+export const createRemark = (text: string, label = ""): Row => ({ kind: "remark", label, text });
+
+interface TableShape {
   /** The members, one for each column of cells. */
   readonly names: readonly string[];
-  readonly facets: readonly Facet<State>[];
+  readonly facets: readonly Facet[];
   readonly hasTimes: boolean;
+  /** Whether a text stays in its column and keeps its end, however many lines that takes. */
+  readonly keepsTextWhole?: true;
 }
 
 /** The lines of a cell. */
@@ -70,10 +73,7 @@ export function computeMaxCellWidth(memberCount: number): number {
   return Math.max(minCellWidth, Math.floor(room / memberCount) - gap.length);
 }
 
-export function layOutTable<State>(
-  rows: readonly Row<State>[],
-  shape: TableShape<State>,
-): string[] {
+export function layOutTable(rows: readonly Row[], shape: TableShape): string[] {
   const { names, hasTimes } = shape;
   // Long names, such as those of hosts, are numbered and then listed below the table.
   const isNumbered = names.some(({ length }) => length > computeMaxCellWidth(names.length));
@@ -86,32 +86,34 @@ export function layOutTable<State>(
   const lines = [formatLine(marginTitle, "", titles, widths)];
   for (const [row, cells] of zip(rows, cellsByRow)) {
     const margin = formatMargin(row.label, formatTime(row), hasTimes);
-    lines.push(...layOutRow(margin, row.text, cells, widths));
+    const textLines = shape.keepsTextWhole
+      ? wrapWholeText(row, widths)
+      : wrapRowText(row.text, hasText(cells), widths);
+    lines.push(...layOutRow(margin, textLines, cells, widths));
   }
   if (isNumbered) lines.push(...names.map((name, i) => `  ${titles[i]} is ${name}.`));
   return lines;
 }
 
+export const layOutLegend = (sentences: readonly string[]): string[] =>
+  sentences.flatMap((line) => wrapText(line, "  ", "    "));
+
 const formatMargin = (label: string, time: string, hasTimes: boolean): string =>
   label.padStart(labelWidth) + (hasTimes ? time.padStart(" time/s".length) : "");
 
-const formatTime = (row: Row<unknown>): string =>
+const formatTime = (row: Row): string =>
   row.kind === "remark" || row.timeMs === null ? "" : (row.timeMs / 1000).toFixed(1);
 
 /** Returns a line for each facet that the row changes. */
-function formatCell<State>(
-  row: Row<State>,
-  name: string,
-  { names, facets }: TableShape<State>,
-): Cell {
+function formatCell(row: Row, name: string, { names, facets }: TableShape): Cell {
   if (row.kind === "remark") return [];
   const before = row.kind === "event" ? row.before.get(name) : undefined;
   const after = row.after.get(name)!;
   const maxWidth = computeMaxCellWidth(names.length);
   return facets
     .filter(({ format }) => before === undefined || format(before) !== format(after))
-    .map(({ format, mayLoseBeginning }) =>
-      mayLoseBeginning ? cutBeginning(format(after), maxWidth) : format(after),
+    .flatMap(({ format, mayLoseBeginning }) =>
+      mayLoseBeginning ? cutBeginning(format(after), maxWidth) : format(after).split("\n"),
     );
 }
 
@@ -136,10 +138,15 @@ function measureWidths(
   return { margin, text: Math.max("start".length, pageWidth - margin - gaps - sum(cells)), cells };
 }
 
-function layOutRow(margin: string, text: string, cells: readonly Cell[], widths: Widths): string[] {
-  const hasCells = cells.some((cell) => cell.length > 0);
-  const shownCells = hasCells ? cells.map((cell) => (cell.length > 0 ? cell : ["."])) : [];
-  const textLines = wrapRowText(text, hasCells, widths);
+const hasText = (cells: readonly Cell[]): boolean => cells.some((cell) => cell.length > 0);
+
+function layOutRow(
+  margin: string,
+  textLines: readonly string[],
+  cells: readonly Cell[],
+  widths: Widths,
+): string[] {
+  const shownCells = hasText(cells) ? cells.map((cell) => (cell.length > 0 ? cell : ["."])) : [];
 
   // The cells begin below the last line of text that reaches into their columns.
   const cellsStart = textLines.findLastIndex(({ length }) => length > widths.text) + 1;
@@ -149,6 +156,11 @@ function layOutRow(margin: string, text: string, cells: readonly Cell[], widths:
     const cellLines = shownCells.map((cell) => cell[i - cellsStart] ?? "");
     return formatLine(i === 0 ? margin : "", textLines[i] ?? "", cellLines, widths);
   });
+}
+
+function wrapWholeText({ kind, text }: Row, widths: Widths): readonly string[] {
+  const width = kind === "remark" ? pageWidth - widths.margin - gap.length : widths.text;
+  return wrapText(text, "", "  ", width);
 }
 
 /** Wraps a text beside the cells if it fits there, and otherwise across the table, with an ellipsis. */

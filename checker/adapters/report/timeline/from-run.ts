@@ -1,0 +1,235 @@
+/**
+ * Builds the timeline of a run of real code, from which the table and the page are made. Its steps have the
+ * numbers of the saved run's, and those of the recovery count on from there. A saved run has only the beginning
+ * of a long recovery, so one last step stands for the rest of it.
+ */
+
+import { compact, range, uniq } from "es-toolkit";
+
+import type { SavedRecovery } from "#checker/adapters/failures/saved-run.ts";
+import { describeGap, describeGaps, findGaps } from "#checker/adapters/run/gaps.ts";
+import {
+  getStatesAfter,
+  type ExplainedViolation,
+  type GroupedTimeline,
+  type MemberStatesByName,
+  type SequenceDiagramMessage,
+  type TimelineEvent,
+  type TimelineStep,
+} from "#traces/render/timeline.ts";
+import { toPlainLine } from "#traces/util/escape.ts";
+import { formatList, formatWithThousandsSeparators } from "#traces/util/format.ts";
+import { isElected } from "./effects.ts";
+import { groupSteps, isRoutine, type RunRange } from "./events.ts";
+import { describeStep } from "./sentences.ts";
+import { toTimelineStates } from "./states.ts";
+import {
+  applyOutcomes,
+  placeSteps,
+  stateAfter,
+  stateBefore,
+  type PlacedStep,
+  type SentMessage,
+  type ShownRun,
+} from "./steps.ts";
+
+export function buildRunTimeline(run: ShownRun): GroupedTimeline {
+  const { recovery, property, setup } = run;
+  const placed = placeSteps(run);
+  const initial = toTimelineStates(placed.initial);
+  const markers = recovery ? listMarkers(recovery, placed.steps, run.steps.length) : [];
+  const ranges = groupSteps(placed.steps, uniq(markers.map(({ step }) => step)));
+  const steps = convertSteps(placed.steps, ranges, initial, recovery?.down ?? []);
+
+  if (recovery !== undefined) {
+    const outcomes = recovery.finalStates.map((state, i) => ({ member: i + 1, state }));
+    const end = applyOutcomes(placed.steps.at(-1)?.after ?? placed.initial, outcomes);
+    const ending = createEnding(recovery, steps, initial, toTimelineStates(end, recovery.down));
+    steps.push(ending);
+    ranges.push({
+      kind: "event",
+      firstStep: ending.index,
+      lastStep: ending.index,
+      description: ending.description,
+    });
+  }
+  const last = steps.pop();
+  if (last)
+    steps.push({
+      ...last,
+      events: [...last.events, { kind: "violated", member: last.member, property }],
+    });
+
+  return {
+    members: range(1, setup.members + 1).map((id) => ({ name: String(id), id: String(id) })),
+    initial,
+    steps,
+    ranges,
+    markers,
+    arrows: placed.messages.flatMap((message) => listArrows(message, placed.steps)),
+    eventNumbers: numberSteps(ranges),
+    violation: { step: steps.length - 1, hasCommonTime: false },
+    cycleStart: null,
+    tickMs: 0,
+    timerRules: [],
+  };
+}
+
+function listMarkers({ down, marks }: SavedRecovery, steps: readonly PlacedStep[], start: number) {
+  const verb = down.length === 1 ? "stays" : "stay";
+  const absence = down.length === 0 ? "" : `, but ${formatList(down.map(String))} ${verb} down`;
+  const later = marks.map(({ step, text }) => ({
+    step: steps.findIndex(({ id }) => id === step),
+    text,
+  }));
+  // The others lie in the part of the recovery that was not saved.
+  return [
+    { step: start, text: `faults stop${absence}` },
+    ...later.filter(({ step }) => step >= start),
+  ];
+}
+
+const numberSteps = (ranges: readonly RunRange[]): Map<number, number> =>
+  new Map(
+    ranges.flatMap(({ firstStep, lastStep, number }) =>
+      number === undefined
+        ? []
+        : range(firstStep, lastStep + 1).map((index) => [index, number] as const),
+    ),
+  );
+
+function convertSteps(
+  placed: readonly PlacedStep[],
+  ranges: readonly RunRange[],
+  initial: MemberStatesByName,
+  down: readonly number[],
+): TimelineStep[] {
+  const steps: TimelineStep[] = [];
+  const clocks = new Map<number, number>();
+  for (const { firstStep, lastStep, isRepetition = false } of ranges) {
+    for (const step of placed.slice(firstStep, lastStep + 1)) {
+      const { index, op, member, arg } = step;
+      if (op === "tick" && step.isRecovery) clocks.set(member, (clocks.get(member) ?? 0) + arg);
+      const isNotable = !isRoutine(step);
+      steps.push({
+        index,
+        member: String(member),
+        tick: Math.max(0, ...clocks.values()),
+        timeMs: null,
+        events: listEvents(step),
+        description: describeStep(step),
+        lines: [],
+        before: steps.at(-1)?.after ?? initial,
+        after: toTimelineStates(step.after, step.isRecovery ? down : []),
+        isNotable,
+        holdsPlayback: isNotable,
+        isMinor: isRepetition || (!isNotable && op === "tick"),
+      });
+    }
+  }
+  return steps;
+}
+
+/** Lists the events that have an icon. */
+function listEvents(step: PlacedStep): TimelineEvent[] {
+  const [before, after] = [stateBefore(step), stateAfter(step)];
+  const [member, term] = [String(step.member), after.term ?? 0];
+  if (step.op === "restart") return [{ kind: "restarted", member, advance: 0 }];
+  return compact<TimelineEvent | false | undefined>([
+    step.op === "stall" && { kind: "stallDisk", member },
+    step.op === "disconnect" && { kind: "cut", member, to: String(step.arg) },
+    isElected(before, after) && { kind: "elected", member, term, voters: null },
+    before.leader &&
+      !after.leader && { kind: "deposed", member, term: before.term ?? 0, newTerm: term, by: null },
+    after.candidate &&
+      after.term !== before.term && { kind: "campaign", member, term, by: "timeout" },
+  ]);
+}
+
+/** A message that arrives several times has an arrow for each. */
+function listArrows(message: SentMessage, steps: readonly PlacedStep[]): SequenceDiagramMessage[] {
+  const { type, note, sendStep, states, deliveries, loss } = message;
+  const isIdle = (index: number): boolean => index >= 0 && isRoutine(steps[index]!);
+  const isPeriodic = [sendStep, ...deliveries].every(isIdle);
+  const arrow = {
+    from: String(message.from),
+    to: String(message.to),
+    type,
+    // The sentence names a lost message, and a label would hide its cross.
+    label: loss === undefined ? type.replace(/^Msg(?=[A-Z])/, "") : "",
+    details: compact([note]),
+    // The message may carry another term than its sender's, which therefore only gives the color.
+    term: states.get(message.from)!.term ?? 0,
+    sendStep,
+    isRoutine: isPeriodic,
+    isPeriodic,
+  };
+  if (deliveries.length > 0)
+    return deliveries.map((endStep) => ({ ...arrow, endStep, outcome: "delivered" }));
+  return [{ ...arrow, endStep: loss ?? null, outcome: loss === undefined ? "inFlight" : "lost" }];
+}
+
+function createEnding(
+  recovery: SavedRecovery,
+  steps: readonly TimelineStep[],
+  initial: MemberStatesByName,
+  after: MemberStatesByName,
+): TimelineStep {
+  const { omittedSteps } = recovery;
+  const gaps = listGaps(recovery);
+  const when =
+    omittedSteps === 0
+      ? "at the end"
+      : `${formatWithThousandsSeparators(omittedSteps)} steps later`;
+  const lacks = describeGaps(gaps).join("; ");
+  const last = steps.at(-1);
+  return {
+    index: steps.length,
+    member: gaps[0] ? String(gaps[0].member) : (last?.member ?? "1"),
+    tick: last?.tick ?? 0,
+    timeMs: null,
+    events: [],
+    description:
+      lacks === "" ? `the run ends${omittedSteps === 0 ? "" : ` ${when}`}` : `${when}, ${lacks}`,
+    lines: [],
+    before: last?.after ?? initial,
+    after,
+    isNotable: true,
+    holdsPlayback: true,
+    isMinor: false,
+  };
+}
+
+function listGaps({ finalStates, down }: SavedRecovery) {
+  const states = finalStates.map(({ leader, term, first = 1, log, commit, voters }, i) => {
+    const state = { isLeader: leader, term, log: log && { first, terms: log }, commit, voters };
+    return [i + 1, state] as const;
+  });
+  return findGaps(new Map(states.filter(([id]) => !down.includes(id))));
+}
+
+/** Marks the entries that a stuck cluster does not pass on. Other failures are explained by the states. */
+export function explainRun(
+  { property, recovery }: ShownRun,
+  timeline: GroupedTimeline,
+): ExplainedViolation {
+  const step = timeline.steps.length - 1;
+  const involvedMembers = (recovery ? listGaps(recovery) : []).map((gap) => ({
+    member: String(gap.member),
+    step: timeline.steps[step],
+    state: getStatesAfter(timeline, step).get(String(gap.member))!,
+    text: describeGap(gap),
+    indexes: [gap.index],
+  }));
+  return { property, step, involvedMembers, markMeaning: "not passed on" };
+}
+
+/** Says what a stuck cluster does instead of recovering, as in "1 sends 7 Append to 2 (term 4)". */
+export function listLastMessages({ property, recovery }: ShownRun): string[] {
+  if (recovery === undefined || property === "ElectionRounds") return [];
+  if (recovery.lastMessages.length === 0) return ["nobody sends anything"];
+  return recovery.lastMessages.map(({ from, to, type, note, count }) => {
+    const text = `${from} sends ${count} ${toPlainLine(type)} to ${to}`;
+    return note === undefined ? text : `${text} (${note})`;
+  });
+}
