@@ -22,6 +22,8 @@ export interface Destination {
   readonly position: Position;
   /** The index of the step to show first. The default is the last step. */
   readonly step?: number;
+  /** The index of the last step that is not hidden. By default, only those that are yet to be played are. */
+  readonly played?: number;
   /** How far to play from that step. By default, the page pauses. */
   readonly goal?: Goal;
 }
@@ -38,8 +40,14 @@ export function countStepsBeforeMove(position: Position, playhead: Playhead): nu
   return isSelectedByReader && step < played ? step + 1 : findEndOfMove(position, step);
 }
 
+/** Returns the destination that shows what the page shows now. A move that is being played is shown at its end. */
+export function pinDestination(position: Position, { step, played, goal }: Playhead): Destination {
+  const shown = goal === null ? step : findEndOfMove(position, step) - 1;
+  return { position, step: shown, played: Math.max(played, shown) };
+}
+
 /**
- * Returns where Undo leads, or null if there is no move. In a lesson, that is the previous slide.
+ * Returns where Undo leads from the moves of a link, or null if there is no move. In a lesson, that is the previous slide.
  * Otherwise it is the moment before the reader's last move, however much time has passed since.
  */
 export function findUndoDestination(
@@ -79,6 +87,10 @@ export function placePlayhead(destination: Destination, skipsAnimation: boolean)
   const { position, goal = null } = destination;
   const lastStep = position.branch.steps.length - 1;
   if (goal === "end" && skipsAnimation) return { step: lastStep, played: lastStep, goal: null };
+
+  // A trace that stops its faults has more steps than its branch, so a pinned step is taken as it is.
+  if (destination.played !== undefined)
+    return { step: destination.step!, played: destination.played, goal };
 
   const step = Math.min(destination.step ?? lastStep, lastStep);
   // The later steps stay hidden if they are about to be played, or if Play had only computed them ahead.

@@ -1,6 +1,6 @@
 /** Works out what a page shows: its own trace, or a branch with a header that says so. */
 
-import { describeTraceConfiguration } from "#traces/render/configuration.ts";
+import { describeRules, describeTraceConfiguration } from "#traces/render/configuration.ts";
 import type { PageHeaderData } from "#traces/render/html/page-data.ts";
 import {
   buildPageHeaderData,
@@ -37,7 +37,7 @@ export function presentPosition(embedded: TracePageData, position: Position | nu
   }
 
   const { trace, timeline, violations } = presentBranch(position.branch);
-  const data = { ...page, trace, violations };
+  const data = { ...page, trace, violations, switches: listSwitches(position.branch) };
   return {
     isBranch: true,
     data,
@@ -52,6 +52,14 @@ export function presentPosition(embedded: TracePageData, position: Position | nu
     }),
   };
 }
+
+const listSwitches = ({ stages }: Branch) =>
+  stages
+    .filter(({ change }) => change === "variant")
+    .map(({ from, setup: { variant } }) => ({
+      after: from,
+      rules: describeRules({ variant: variant.name, rules: variant.rules }),
+    }));
 
 const isPlayground = ({ options }: TracePageData): boolean => options?.starts !== undefined;
 

@@ -32,6 +32,7 @@ import {
   countStepsBeforeMove,
   findNextSlide,
   findUndoDestination,
+  pinDestination,
   placePlayhead,
   type Destination,
 } from "./navigation.ts";
@@ -49,19 +50,18 @@ export interface SessionState {
   readonly comparison: Position | null;
   /** For each start that the reader has left, by its index, the link that restores the moves made there. */
   readonly linksByStart: Readonly<Record<number, string | null>>;
-  /** What "Start over" and "Next" have taken away, oldest first. */
-  readonly departures: readonly Departure[];
+  /** What the page showed before each command that Undo can take back, oldest first. */
+  readonly history: readonly Snapshot[];
 }
 
-/** A place with the reader's own moves, from which a command has led to a position that lacks them. */
-interface Departure {
-  readonly start: OpenedStart;
-  readonly from: Destination;
-  /** At this position, Undo returns to `from`. */
-  readonly to: Position | null;
+interface Snapshot extends Pick<SessionState, "start" | "linksByStart"> {
+  readonly destination: Destination;
 }
 
 export type UpdateState = (changes: Partial<SessionState>) => void;
+
+/** A URL that names no start opens the first. */
+const formatStart = (index: number): string | null => (index === 0 ? null : String(index));
 
 export class Session {
   /** A playground's free play and lessons. The page of a trace has none. */
@@ -84,7 +84,7 @@ export class Session {
   /** Makes a move at the step that is shown. `Move` lists the possible arguments. */
   move(kind: Move["kind"], argument: string | number = ""): void {
     const move = { after: this.countKeptSteps(), kind, argument: String(argument) };
-    this.#tryMove(() => makeMove(this.#requirePosition(), move));
+    this.#tryMove(() => makeMove(this.#dropUnplayedSteps(), move));
   }
 
   get moduleFiles(): ModuleFiles | undefined {
@@ -92,18 +92,21 @@ export class Session {
   }
 
   get canUndo(): boolean {
-    return this.state.position?.previous !== undefined || this.#findDeparture() !== undefined;
+    return this.state.history.length > 0 || this.state.position?.previous !== undefined;
   }
 
+  /** Takes back the last command. A page that a link has opened has no history, but it has the link's moves. */
   undo(): void {
-    const departure = this.#findDeparture();
-    if (departure !== undefined) return this.#returnTo(departure);
+    const { history, start } = this.state;
+    const snapshot = history.at(-1);
+    if (snapshot !== undefined) {
+      const { destination, ...restored } = snapshot;
+      if (restored.start !== start) writeQuery({ start: formatStart(restored.start.index) });
+      this.update({ ...restored, history: history.slice(0, -1) });
+      return this.#goTo(destination);
+    }
 
-    const destination = findUndoDestination(
-      this.#requirePosition(),
-      this.state.start.slides,
-      this.place,
-    );
+    const destination = findUndoDestination(this.#requirePosition(), start.slides, this.place);
     if (destination === null) this.say("There is no move to undo.");
     else this.#goTo(destination);
   }
@@ -111,7 +114,7 @@ export class Session {
   startOver(): void {
     const { root } = this.state.start;
     if (root === null) return;
-    if (this.#requirePosition().moves.length > 0) this.#noteDeparture(root);
+    if (this.state.position !== root) this.#remember();
     this.#goTo({ position: root });
   }
 
@@ -119,28 +122,26 @@ export class Session {
   showNextSlide(place: LessonPlace): void {
     const { slides, index } = this.state.start;
     const destination = findNextSlide(slides, place);
-    if (destination !== null) this.#goTo(destination);
-    const arrival = destination?.position ?? this.chooseStart((index + 1) % this.starts.length);
-
-    const hasOwnMoves = this.#requirePosition().moves.length > place.slide.position.moves.length;
-    if (hasOwnMoves) this.#noteDeparture(arrival);
+    if (destination === null) return this.chooseStart((index + 1) % this.starts.length);
+    this.#remember();
+    this.#goTo(destination);
   }
 
-  /** Opens another of `starts`, with the moves that the reader has made there before, and returns its position. */
-  chooseStart(index: number): Position | null {
+  /** Opens another of `starts`, with the moves that the reader has made there before. */
+  chooseStart(index: number): void {
+    this.#remember();
     const linksByStart = {
       ...this.state.linksByStart,
       [this.state.start.index]: this.#formatPlayedLink(),
     };
     // `openStart` reads the start and its moves from the URL, just as when the page is loaded.
-    writeQuery({ start: String(index), [linkParameter]: linksByStart[index] ?? null });
+    writeQuery({ start: formatStart(index), [linkParameter]: linksByStart[index] ?? null });
     const opening = openStart(this.page);
     const { position } = opening;
 
     if (position !== null)
       this.#goTo(opensRunning(opening) ? { position, goal: "onward" } : { position });
     this.update({ ...opening, linksByStart });
-    return position;
   }
 
   /** Pauses, and opens the chart of random runs from the step that is shown. */
@@ -163,9 +164,7 @@ export class Session {
    * @param from - Where that run begins: at `comparison`, or after a further move that switches PreVote.
    */
   showRun(comparison: Position, from: Position, seed: number): void {
-    // A single Undo is to take back the run, together with the moves that prepared the comparison.
-    const beforeComparison = comparison.previous!;
-    this.#tryMove(() => ({ ...moveAtEnd(from, "run", seed), previous: beforeComparison }));
+    this.#tryMove(() => moveAtEnd(from, "run", seed));
     // A move closes the comparison, but the reader may want to pick another run.
     this.update({ comparison });
   }
@@ -236,29 +235,29 @@ export class Session {
       this.say(describeFailure(error));
       return;
     }
+    this.#remember();
     // If time was running, it runs on after the move. Otherwise playback pauses at the move's end.
     const goal = this.playback.goal === "onward" ? "onward" : "end";
     this.#goTo({ position, step: position.moves.at(-1)!.after, goal });
   }
 
-  #noteDeparture(to: Position | null): void {
-    const { start, departures } = this.state;
-    const from = { position: this.#requirePosition(), step: this.playback.step };
-    this.update({ departures: [...departures, { start, from, to }] });
+  /** Notes what the page shows, so that Undo can return to it. */
+  #remember(): void {
+    const { start, position, linksByStart, history } = this.state;
+    if (position === null) return;
+    const destination = pinDestination(position, this.playback);
+    this.update({ history: [...history, { start, linksByStart, destination }] });
   }
 
-  #findDeparture(): Departure | undefined {
-    return this.state.departures.findLast(({ to }) => to === this.state.position);
-  }
-
-  #returnTo(departure: Departure): void {
-    const { start, departures } = this.state;
-    if (departure.start !== start) writeQuery({ start: String(departure.start.index) });
-    this.update({
-      start: departure.start,
-      departures: departures.filter((other) => other !== departure),
-    });
-    this.#goTo(departure.from);
+  /**
+   * Before a move at an earlier step, this ends the run where Play has left it. The link then says how long
+   * that run was, so that Undo also restores it after a reload.
+   */
+  #dropUnplayedSteps(): Position {
+    const position = this.#requirePosition();
+    const playedCount = Math.min(this.playback.played + 1, position.branch.steps.length);
+    const cutsRun = position.moves.at(-1)?.kind === "play" && this.countKeptSteps() < playedCount;
+    return cutsRun ? makeMove(position, stopAfter(playedCount)) : position;
   }
 
   #goTo(destination: Destination): void {

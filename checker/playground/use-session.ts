@@ -18,7 +18,7 @@ export function useSession(page: Page): { session: Session; view: View } {
     ...openStart(page),
     comparison: null,
     linksByStart: {},
-    departures: [],
+    history: [],
   }));
   const update: UpdateState = (changes) => setState((current) => ({ ...current, ...changes }));
   const { position } = state;

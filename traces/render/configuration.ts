@@ -59,7 +59,7 @@ export const listOverrides = ({ memberOverrides = {} }: Trace["scenarioSettings"
 const listSettings = (settings: object): string[] =>
   Object.entries(settings).map(([name, value]) => `${name}=${value}`);
 
-function describeRules({
+export function describeRules({
   variant,
   rules,
   rollout,

@@ -17,6 +17,8 @@ import { endSentence, formatCountWithNoun } from "#traces/util/format.ts";
 export interface TracePageData {
   readonly trace: Trace;
   readonly violations: readonly JudgedViolation[];
+  /** The rules to which a reader has switched, each after so many steps. The trace has only the first rules. */
+  readonly switches?: readonly { readonly after: number; readonly rules: string }[];
   readonly options?: ReportPageOptions;
 }
 

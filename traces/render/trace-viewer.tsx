@@ -72,13 +72,19 @@ function cutTimeline(timeline: TraceTimeline, last: number): TraceTimeline {
 }
 
 /** Renders a trace's model configuration and replay command. */
-export function renderTraceSummary({ trace, options }: TracePageData, timeline: TraceTimeline) {
+export function renderTraceSummary(
+  { trace, switches = [], options }: TracePageData,
+  timeline: TraceTimeline,
+) {
   const jsonPath = options?.jsonPath;
+  const configuration = describeTraceConfiguration(trace);
+  const later = switches.map(({ after, rules }) => `; after step ${after}, ${rules}`);
+  const model = { ...configuration, Rules: configuration.Rules + later.join("") };
   return (
     <>
       <h3>Model</h3>
       <dl class="definitions">
-        {Object.entries(describeTraceConfiguration(trace)).map(([name, value]) => [
+        {Object.entries(model).map(([name, value]) => [
           <dt key={name}>{name}</dt>,
           <dd key={`${name} value`}>{escapeInvisibleCharacters(value)}</dd>,
         ])}

@@ -87,6 +87,53 @@ describe("an execution is kept", () => {
     });
   });
 
+  test("Undo restores a whole run, whatever came after an earlier row was selected", async () => {
+    await withPage(await renderPlayground(), { hasMotion: true }, async ({ page }) => {
+      const readAll = async () => [
+        await readRows(page),
+        await readUrl(page),
+        await readShownStep(page),
+      ];
+      await pressKeys(page, "1c");
+      for (let i = 0; i < 30; i += 1) await page.clock.runFor(700);
+      await pressButton(page, "Pause");
+      await page.locator(".row > a").nth(2).click();
+      await page.clock.runFor(500);
+      const before = await readAll();
+      expect((await readRows(page)).length).toBeGreaterThan(4);
+
+      const crash = () => pressKeys(page, "2c");
+      const press = (button: string) => () => pressButton(page, button);
+      for (const commands of [
+        [press("Lesson 1")],
+        [press("Start over")],
+        [crash],
+        [press("Start over"), press("Lesson 1"), press("Next"), crash],
+      ]) {
+        for (const command of commands) await command();
+        expect(await readRows(page)).not.toStrictEqual(before[0]);
+        await pressKeys(page, "u".repeat(commands.length));
+        expect(await readAll()).toStrictEqual(before);
+      }
+
+      await crash();
+      await page.reload();
+      await page.waitForSelector("html[data-ready]");
+      await pressKeys(page, "u");
+      expect(await readRows(page)).toStrictEqual(before[0]);
+    });
+  });
+
+  test("a small window reaches the last item of the menu More", async () => {
+    await withPage(await renderPlayground(), { width: 740, height: 340 }, async ({ page }) => {
+      await page.getByText("More", { exact: true }).click();
+      const { y, height } = (await page.locator("#more").boundingBox())!;
+      expect([y >= 0, y + height <= 340]).toStrictEqual([true, true]);
+      await page.getByRole("button", { name: "Keys (?)" }).click();
+      expect(await page.locator("#help").isVisible()).toBe(true);
+    });
+  });
+
   extendedTest("a saved page opens at the step that was selected", async () => {
     let html = "";
     await withPage(await renderPlayground(), {}, async ({ page }) => {
