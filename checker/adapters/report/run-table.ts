@@ -32,6 +32,10 @@ export function formatRunTable(run: ShownRun): string[] {
   );
 }
 
+/** Returns the number of the row that tells the step with this ID, or undefined if the run has not taken it. */
+export const findEventNumber = (run: ShownRun, stepId: number): number | undefined =>
+  buildRunTimeline(run).eventNumbers!.get(run.steps.findIndex(({ id }) => id === stepId));
+
 function selectRunFacets(
   { property }: ShownRun,
   { members, initial, steps }: GroupedTimeline,

@@ -94,6 +94,8 @@ describe("an execution is kept", () => {
         await readUrl(page),
         await readShownStep(page),
       ];
+      // Play draws its timeouts from this.
+      await page.evaluate("Math.random = () => 0.5");
       await pressKeys(page, "1c");
       for (let i = 0; i < 30; i += 1) await page.clock.runFor(700);
       await pressButton(page, "Pause");

@@ -14,6 +14,7 @@ import { renderTracePage } from "#checker/playground/page.ts";
 import { summarizeStepRanges } from "#traces/render/summarize.ts";
 import { formatLog, formatValue } from "#traces/render/values.ts";
 import { getTraceTimeline } from "#traces/render/trace-page.ts";
+import { incidentTrace } from "#test/checker/playground/traces.ts";
 import { findCounterexample } from "./traces.ts";
 
 const path = "traces/examples/livelock.trace.json";
@@ -259,4 +260,11 @@ test("the page of a matching trace quotes each line of the log with its number a
   expect(times.length).toBeGreaterThan(9);
   for (const [, time, member, line] of times)
     expect(log[Number(line) - 1]!, line).toContain(`${time} ${member}`);
+});
+
+test("a log that is too long to list shows its last entry and its commit index", () => {
+  const claim = { kind: "counterexample", property: "Own", step: 1 } as const;
+  const table = formatCounterexample({ ...incidentTrace, claim }).join("\n");
+  expect(table).toMatch(/151@2603551 +\d+@2602517 +151@2603551\n +commit 2603551 +commit 2602517/);
+  expect(table).not.toContain("x1034");
 });

@@ -1,0 +1,183 @@
+/** The timeline of a run of real code, and its table. */
+
+import { range } from "es-toolkit";
+import { expect, test } from "vitest";
+
+import type { SavedRun } from "#checker/adapters/failures/saved-run.ts";
+import { findEventNumber, formatRunTable } from "#checker/adapters/report/run-table.ts";
+import { buildRunTimeline, explainRun } from "#checker/adapters/report/timeline/from-run.ts";
+import { elect, ScriptedRun, scriptFullWindow } from "./scripted-run.ts";
+
+const listEvents = (run: SavedRun) =>
+  buildRunTimeline(run).ranges.flatMap(({ kind, description }) =>
+    kind === "event" ? description : [],
+  );
+
+const listFates = (run: SavedRun) =>
+  buildRunTimeline(run).arrows.map(
+    ({ type, to, outcome, endStep }) => `${type} ${to} ${outcome} ${endStep}`,
+  );
+
+test("a stuck cluster shows each lost message, its later commit, and what is missing where", () => {
+  expect(formatRunTable(scriptFullWindow()).join("\n")).toMatchInlineSnapshot(`
+    "   #                                                      1       2       3
+          start                                               F 1     F 1     F 1
+                                                              |       |       |
+       1  1 times out, and wins term 2 with 3; its Vote to 2  L 2     .       F 2
+            is lost
+       2  clients write 1 to 8 at 1                           |(2x8)  .       .
+       3  2 gets 8 Append from 1; its 8 Stored to 1 are lost  .       F 2     .
+                                                                      |(2x8)
+       4  a client writes 9 at 1                              |(2x9)  .       .
+       5  3 gets Append from 1                                .       .       |(2x9)
+          faults stop
+       6  1 gets Alive from 3, and commits up to 9            (2x9)|  .       .
+          9,000 steps later, member 2 still lacks entry 9 of
+            the leader, 1; member 3 still does not know that
+            the leader, 1, has committed entry 1
+          end                                                 L 2     F 2     F 2
+                                                              (2x9)|  |(2x8)  |(2x9)
+          In the last election timeout:
+          - 1 sends 10 Heartbeat to 2
+      Cells show role (Follower, Candidate, Leader) and term. A dot means no change.
+      A log such as 1 1|2 lists the terms of its entries, and is committed up to the
+        bar. (1x9) is nine entries of term 1."
+  `);
+});
+
+test("the page of a stuck cluster folds its heartbeats, and marks the missing entry", () => {
+  const run = scriptFullWindow();
+  const timeline = buildRunTimeline(run);
+  const covered = timeline.ranges.flatMap(({ firstStep, lastStep }) =>
+    range(firstStep, lastStep + 1),
+  );
+  expect(covered).toStrictEqual(range(timeline.steps.length));
+  expect(timeline.ranges.length).toBeLessThan(12);
+  expect(listFates(run).filter((fate) => fate.startsWith("Stored 1 lost"))).toHaveLength(8);
+  expect(explainRun(run, timeline).involvedMembers[0]).toMatchObject({ member: "2", indexes: [9] });
+});
+
+test("a step has one number in the table and on the page", () => {
+  const run = scriptFullWindow();
+  expect([
+    findEventNumber(run, 3),
+    findEventNumber(run, 14),
+    findEventNumber(run, 999),
+  ]).toStrictEqual([1, 3, undefined]);
+  expect(buildRunTimeline(run).eventNumbers!.get(13)).toBe(3);
+});
+
+test("a prompt answer to a pre-vote is not late, and no arrow claims a term for its message", () => {
+  const run = new ScriptedRun();
+  const request = run.take("timeout", 1, { term: 5, sends: ["PreVote 2"] });
+  run.deliver(run.deliver(request, 2, { sends: ["PreVoted 1"] }), 1);
+  expect(listEvents(run.finish()).at(-1)).toBe("1 gets PreVoted from 2");
+  expect(buildRunTimeline(run.finish()).arrows.flatMap(({ details }) => details)).toStrictEqual([]);
+});
+
+test.for([
+  ["a later term", (run: ScriptedRun) => run.take("timeout", 2, { term: 3 }), "late"],
+  ["a restart", (run: ScriptedRun) => run.take("restart", 2), "late"],
+  [
+    "a later message",
+    (run: ScriptedRun) => run.deliver(run.take("timeout", 1, { sends: ["Vote 2"] }), 2),
+    "late",
+  ],
+  ["its own copy", (run: ScriptedRun) => run.deliver(1, 2), "again"],
+] as const)("a message that arrives after %s says so", ([, intervene, word]) => {
+  const run = new ScriptedRun();
+  const request = run.take("timeout", 1, { term: 2, sends: ["Vote 2"] });
+  intervene(run);
+  run.deliver(request, 2);
+  expect(listEvents(run.finish()).at(-1)).toBe(`2 gets Vote from 1 (${word}, from event 1)`);
+});
+
+test("a stream loses a message only when its connection breaks, and delays the others", () => {
+  const run = new ScriptedRun("stream");
+  run.take("timeout", 1, { sends: ["Vote 2", "Vote 3"] });
+  run.take("disconnect", 2, {}, 1);
+  run.take("timeout", 3, { sends: ["Vote 1"] });
+  expect(listFates(run.finish())).toStrictEqual([
+    "Vote 2 lost 1",
+    "Vote 3 inFlight null",
+    "Vote 1 inFlight null",
+  ]);
+  expect(listEvents(run.finish())).toStrictEqual([
+    "1 times out; its Vote to 3 is delayed",
+    "the connection between 2 and 1 breaks; 1's Vote to 2 is lost",
+    "3 times out",
+  ]);
+});
+
+test("a recovery loses what it passes over, but not what is on its way when the record ends", () => {
+  const run = new ScriptedRun();
+  run.stopFaults();
+  run.take("tick", 1, { sends: ["Old 2"] });
+  run.deliver(run.take("tick", 1, { sends: ["New 2", "New 3"] }), 2, { sends: ["Alive 1"] });
+  expect(listFates(run.finish([3]))).toStrictEqual([
+    "Old 2 lost 0",
+    "New 2 delivered 2",
+    "New 3 lost 1",
+    "Alive 1 inFlight null",
+  ]);
+  expect(formatRunTable(run.finish([3])).join("\n")).toMatch(
+    /faults stop, but 3 stays down[^]*end .* down/,
+  );
+});
+
+test("a step says what it grants, overwrites, commits and sends, and a candidate has its own role", () => {
+  const run = new ScriptedRun();
+  run.take("propose", 3, { log: [1, 1] });
+  elect(run);
+  const append = run.take("propose", 1, { log: [2, 2, 2], sends: ["Append 3"] });
+  run.deliver(append, 3, { log: [2, 2, 2], commit: 1, applied: [1], sends: ["Stored 1"] });
+
+  const { steps } = buildRunTimeline(run.finish());
+  expect(steps[1]!.after.get("1")!.role).toBe("candidate");
+  expect([2, 5].map((i) => steps[i]!.description)).toStrictEqual([
+    "3 gets Vote from 1, votes for 1, and sends Granted to 1",
+    "3 gets Append from 1, overwrites entries 1, 2, appends entry 3, commits up to 1, applies write 1, and sends Stored to 1",
+  ]);
+});
+
+test("steps that repeat in turns are told once", () => {
+  const run = new ScriptedRun();
+  for (const write of range(8))
+    run.deliver(run.take("propose", 1, { sends: ["Append 2"] }, write), 2, { sends: ["Stored 1"] });
+  run.take("restart", 1);
+  expect(listEvents(run.finish())).toStrictEqual([
+    "a client writes 0 at 1",
+    "2 gets Append from 1; its Stored to 1 is lost",
+    "events 1 to 2 repeat 7 more times",
+    "1 restarts",
+  ]);
+});
+
+test("a long row stays in its column, and keeps its last lost message", () => {
+  const run = new ScriptedRun();
+  run.take("timeout", 1, { term: 2, sends: range(20).map((i) => `Request${i} 2`) });
+  run.take("restart", 1);
+  const [titles, ...lines] = formatRunTable(run.finish());
+  const row = lines.slice(
+    2,
+    lines.findIndex((line) => line.includes("restarts")),
+  );
+  expect(row.length).toBeGreaterThan(4);
+  expect(row.slice(1).filter(({ length }) => length >= titles!.indexOf("1"))).toStrictEqual([]);
+  expect(row.join(" ").replaceAll(/\s+/g, " ")).toContain("Request19 to 2 are lost");
+});
+
+test("a long table leaves out its middle", () => {
+  const run = new ScriptedRun();
+  for (const i of range(200)) run.take("timeout", 1, { sends: [`Request${i} 2`] });
+  const table = formatRunTable(run.finish());
+  expect(table.join("\n")).toMatch(/ 30 .*\n +\(140 events left out.*\n 171 /);
+});
+
+test("a run that fails at its start has a table", () => {
+  expect(
+    formatRunTable({ ...new ScriptedRun().finish(), start: [] })
+      .slice(1, 3)
+      .join(),
+  ).toMatch(/start +F +F +F,.*end/);
+});
