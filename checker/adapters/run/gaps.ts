@@ -7,7 +7,7 @@ import { formatList } from "#traces/util/format.ts";
 import { findLastCommonIndex, lastIndexOf, type MemberState } from "./member-state.ts";
 
 /** The first thing that a follower has not got from the leader. */
-export interface Gap {
+export interface LogGap {
   readonly member: number;
   readonly leader: number;
   /** The entry itself, or the news that it is committed. */
@@ -22,14 +22,14 @@ type LogState = Pick<MemberState, "isLeader" | "term" | "log" | "commit" | "vote
  *
  * @param running - The state of each member that is not down, by its ID.
  */
-export function findGaps(running: ReadonlyMap<number, LogState>): Gap[] {
+export function findGaps(running: ReadonlyMap<number, LogState>): LogGap[] {
   const leaders = [...running].filter(([, { isLeader }]) => isLeader);
   const [latest] = leaders.toSorted(([, a], [, b]) => (b.term ?? 0) - (a.term ?? 0));
   if (latest === undefined) return [];
   const [leader, { log: whole, commit: committed = 0, voters }] = latest;
   if (whole === undefined) return [];
 
-  return [...running].flatMap(([member, { log, commit = Infinity }]): Gap[] => {
+  return [...running].flatMap(([member, { log, commit = Infinity }]): LogGap[] => {
     if (log === undefined || voters?.includes(member) === false) return [];
     const common = findLastCommonIndex(whole, log);
     if (common < lastIndexOf(whole)) return [{ member, leader, lacks: "entry", index: common + 1 }];
@@ -38,14 +38,14 @@ export function findGaps(running: ReadonlyMap<number, LogState>): Gap[] {
 }
 
 /** Returns a verb phrase, such as "still lacks entry 11 of the leader, 1". */
-export function describeGap({ leader, lacks, index }: Gap, isPlural = false): string {
+export function describeGap({ leader, lacks, index }: LogGap, isPlural = false): string {
   if (lacks === "entry")
     return `still ${isPlural ? "lack" : "lacks"} entry ${index} of the leader, ${leader}`;
   return `still ${isPlural ? "do" : "does"} not know that the leader, ${leader}, has committed entry ${index}`;
 }
 
 /** Returns a clause for each different gap, such as "members 2 and 3 still lack entry 11 of the leader, 1". */
-export function describeGaps(gaps: readonly Gap[]): string[] {
+export function describeGaps(gaps: readonly LogGap[]): string[] {
   return Array.from(Map.groupBy(gaps, (gap) => describeGap(gap)).values(), (same) => {
     const names = formatList(same.map(({ member }) => String(member)));
     const isPlural = same.length > 1;

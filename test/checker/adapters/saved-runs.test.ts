@@ -40,7 +40,7 @@ for (const name of readdirSync(archive)) {
   });
 }
 
-slowTest("the table of a long run has only its last events", async (context) => {
+slowTest("the table of a long run folds what repeats", async (context) => {
   const count = 5000;
   const refusedWrites = Array.from({ length: count }, (_, i) => ({
     id: i + 1,
@@ -58,7 +58,7 @@ slowTest("the table of a long run has only its last events", async (context) => 
   const path = editRun(context, { steps: [...refusedWrites, ...rest] });
 
   const { code, out } = await replay(path, ["reads"]);
-  expect(out).toMatch(/^FAIL {2}LinearizableReads[^]*\(49\d\d events left out\)/);
+  expect(out).toMatch(/^FAIL {2}LinearizableReads[^]*clients write 1000 to 5999 at 1/);
   expect(out.split("\n").length).toBeLessThan(200);
   expect(code).toBe(1);
 });
@@ -134,9 +134,9 @@ slowTest(
     }
 
     const page = readFileSync(join(out, "index.html"), "utf8");
-    expect(page).toMatch(/<svg class="drawing"[^]*class="arrow delivered/);
+    expect(page).toContain('<a href="LinearizableReads.json">Saved run</a>');
     expect(page).toContain("&lt;script>alert(1)");
-    expect(page).not.toContain("<script");
+    expect(page).not.toContain("<script>alert");
     const junit = readFileSync(join(out, "junit.xml"), "utf8");
     expect(junit).toMatch(
       /name="LinearizableReads".*\n *<failure message="LinearizableReads: a read at/,

@@ -4,11 +4,11 @@ import { memoizeByObject } from "#model/memoize.ts";
 import type { SavedState } from "#checker/adapters/failures/saved-run.ts";
 import type { PartialMemberState } from "#traces/format/election-events.ts";
 import { unknownTerm, type MemberLog, type MemberStatesByName } from "#traces/render/timeline.ts";
-import type { SavedStates } from "./steps.ts";
+import type { ReportedStates } from "./steps.ts";
 
 /** @param down - The members that stay down. */
 export const toTimelineStates = (
-  states: SavedStates,
+  states: ReportedStates,
   down: readonly number[] = [],
 ): MemberStatesByName =>
   new Map(

@@ -21,7 +21,7 @@ export type ShownRun = Pick<SavedRun, "property" | "setup" | "start" | "steps" |
 };
 
 /** The state of each member, by its ID. */
-export type SavedStates = ReadonlyMap<number, SavedState>;
+export type ReportedStates = ReadonlyMap<number, SavedState>;
 
 export interface SentMessage {
   readonly from: number;
@@ -31,7 +31,7 @@ export interface SentMessage {
   /** The index of the sending step, or -1 for a member's first start. */
   readonly sendStep: number;
   /** The states right after it was sent. */
-  readonly states: SavedStates;
+  readonly states: ReportedStates;
   /** The indexes of the steps that deliver it. */
   readonly deliveries: number[];
   /** The index of the step in which it is lost. */
@@ -42,8 +42,8 @@ export interface PlacedStep extends SavedStep {
   /** Its position among the steps of the run, which those of the recovery follow. */
   readonly index: number;
   readonly isRecovery: boolean;
-  readonly before: SavedStates;
-  readonly after: SavedStates;
+  readonly before: ReportedStates;
+  readonly after: ReportedStates;
   readonly delivered: SentMessage | undefined;
   readonly arrival: "again" | "late" | undefined;
   readonly sent: readonly SentMessage[];
@@ -53,7 +53,7 @@ export interface PlacedStep extends SavedStep {
 }
 
 export interface PlacedRun {
-  readonly initial: SavedStates;
+  readonly initial: ReportedStates;
   readonly steps: readonly PlacedStep[];
   readonly messages: readonly SentMessage[];
 }
@@ -96,7 +96,10 @@ export function placeSteps(run: ShownRun): PlacedRun {
 }
 
 /** A member that hides its log, as while its disk is stalled, is shown with the last one that it reported. */
-export function applyOutcomes(states: SavedStates, outcomes: readonly Outcome[]): SavedStates {
+export function applyOutcomes(
+  states: ReportedStates,
+  outcomes: readonly Outcome[],
+): ReportedStates {
   const after = new Map(states);
   for (const { member, state } of outcomes) {
     if (state === undefined) continue;
@@ -118,7 +121,7 @@ class MessageRegister {
     return [...this.#batches.values()].flat();
   }
 
-  send(id: number, sendStep: number, outcomes: readonly Outcome[], states: SavedStates) {
+  send(id: number, sendStep: number, outcomes: readonly Outcome[], states: ReportedStates) {
     return outcomes.flatMap(({ member: from, sent = [] }) =>
       sent.map(({ to, type, note }) => {
         const message: SentMessage = { from, to, type, note, sendStep, states, deliveries: [] };
@@ -132,7 +135,7 @@ class MessageRegister {
   receive(
     step: SavedStep,
     index: number,
-    before: SavedStates,
+    before: ReportedStates,
   ): Pick<PlacedStep, "delivered" | "arrival"> {
     const { op, member, message: name } = step;
     if (op === "restart") this.#latestRestarts.set(member, index);
@@ -156,7 +159,7 @@ class MessageRegister {
    * A message is late if a later one has overtaken it, or if its receiver has meanwhile restarted or moved on to
    * a term above the sender's. A lower term alone shows nothing: the prompt answer to a pre-vote may have one.
    */
-  #isLate({ from, to, sendStep, states }: SentMessage, now: SavedStates): boolean {
+  #isLate({ from, to, sendStep, states }: SentMessage, now: ReportedStates): boolean {
     const overtaker = this.#latestArrivals.get(`${from} ${to}`) ?? -1;
     const restart = this.#latestRestarts.get(to) ?? -1;
     const termsThen = [from, to].map((id) => states.get(id)!.term ?? 0);
