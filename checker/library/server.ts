@@ -2,13 +2,17 @@
 
 import type { VariantNode } from "#checker/variants/types.ts";
 import { awaitsDisk, listRestartStates, stallDisk } from "#model/cluster/faults/power-loss.ts";
+import { listArbitraryChanges } from "#model/cluster/requests/membership-changes.ts";
 import { listOwnInputs } from "#model/cluster/requests/own-inputs.ts";
+import { listSnapshotStatusMessages } from "#model/cluster/requests/snapshot-reports.ts";
 import { listUnsupported, type OptionalFeature } from "#model/cluster/variants/unsupported.ts";
 import { findModule } from "#model/cluster/variants/variant-modules.ts";
 import { mayLoseWrites, withoutDisk } from "#model/raft/disk.ts";
 import type { NodeId } from "#model/raft/ids.ts";
-import { compactNode } from "#model/raft/membership.ts";
-import type { NodeState } from "#model/raft/node.ts";
+import type { OwnInput } from "#model/raft/inputs.ts";
+import { compactNode, pauseApply } from "#model/raft/membership.ts";
+import type { Message } from "#model/raft/message.ts";
+import type { ConfChange, NodeState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import type { StepInput } from "./step.ts";
 
@@ -20,8 +24,10 @@ export interface MemberDeclarations {
   readonly hasTiming: boolean;
   /** Whether a power loss can undo its writes. */
   readonly losesWrites: boolean;
-  /** The inputs by which this member learns that their `peer` is down. */
-  readonly notices: readonly (StepInput & { readonly peer: number })[];
+  /** The module's own inputs, with each peer and value. Any of them may come at any time. */
+  readonly inputs: readonly StepInput[];
+  /** Those of them by which this member learns that their `peer` is down. */
+  readonly notices: readonly StepInput[];
 }
 
 /** Experimental. What happens to a node without a step. Each function returns the node itself if it has no effect. */
@@ -35,6 +41,12 @@ export interface MemberServer {
   readonly awaitsDisk: (node: VariantNode) => boolean;
   /** Lists what a restart may find on the disk. Each can be given the input `restart`. */
   readonly listRestartStates: (node: VariantNode) => VariantNode[];
+  /** Committed entries stay unapplied, until the input `resumeApply`. */
+  readonly pauseApply: (node: VariantNode) => VariantNode;
+  /** Lists the changes of members that an operator may propose. */
+  readonly listChanges: (node: VariantNode) => ConfChange[];
+  /** Lists the messages that report the success or the failure of a snapshot that is under way. */
+  readonly listSnapshotReports: (node: VariantNode) => Message[];
 }
 
 export function readDeclarations(id: NodeId, rules: RaftRules): MemberDeclarations {
@@ -44,13 +56,12 @@ export function readDeclarations(id: NodeId, rules: RaftRules): MemberDeclaratio
     hasOwnQuorums: module?.quorum !== undefined,
     hasTiming: module?.timing !== undefined,
     losesWrites: mayLoseWrites(rules),
-    notices: listOwnInputs(rules, id, "notices").map(({ name, peer, ...rest }) => ({
-      kind: name,
-      peer: peer!,
-      ...rest,
-    })),
+    inputs: listOwnInputs(rules, id).map(toStepInput),
+    notices: listOwnInputs(rules, id, "notices").map(toStepInput),
   };
 }
+
+const toStepInput = ({ name, ...fields }: OwnInput): StepInput => ({ kind: name, ...fields });
 
 export function createServer(
   rules: RaftRules,
@@ -67,5 +78,8 @@ export function createServer(
     resumeDisk: wrap((node) => (node.disk ? withoutDisk(node) : null)),
     awaitsDisk: (node) => awaitsDisk(toModel(node)),
     listRestartStates: (node) => listRestartStates(toModel(node), rules).map(toVariantNode),
+    pauseApply: wrap(pauseApply),
+    listChanges: (node) => listArbitraryChanges(toModel(node), rules),
+    listSnapshotReports: (node) => listSnapshotStatusMessages(toModel(node)),
   };
 }

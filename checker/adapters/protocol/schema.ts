@@ -47,6 +47,8 @@ export const optionalOpDescriptions = {
     "Its disk and its state machine complete no job until the command `sync`, which finishes all jobs and ends the stall. A `restart` loses them, and ends it too",
   finish: "Complete the pending job with the ID `arg`. The member stays stalled",
   fail: "End the pending job with the ID `arg` with an error. The member stays stalled",
+  suspect:
+    "Its failure detector reports that `arg` is down. List this if the library relies on one. During a recovery, it comes before each tick, for each member that is down or cut off",
   disconnect:
     "On a `stream`, its connection to `arg` broke, and is at once there again. Both ends get this command, unless one has restarted",
 } as const;
@@ -182,7 +184,7 @@ export const sentSchema = Type.Object({
 });
 
 export const jobSchema = Type.Object({
-  id: field(countSchema, "A number that no other job has had since the member's last restart"),
+  id: field(countSchema, "A number that no other of its pending jobs has"),
   kind: field(
     jobKindSchema,
     "`write` stores entries or a vote. `snapshot` builds, stores or installs one. `apply` applies committed entries",

@@ -31,6 +31,7 @@ export const stepOps = [
   "addLearner",
   "finish",
   "fail",
+  "suspect",
 ] as const;
 export type StepOp = (typeof stepOps)[number];
 
@@ -41,6 +42,7 @@ export const opsAboutMembers: readonly StepOp[] = [
   "remove",
   "transfer",
   "disconnect",
+  "suspect",
 ];
 
 export interface Step {

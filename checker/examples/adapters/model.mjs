@@ -9,85 +9,117 @@ import { createInterface } from "node:readline";
 
 import { appliedMembership, createCluster, lastEntry, termAt } from "quorate";
 
-const [variant = "etcd-3.6"] = process.argv.slice(2);
 const electionTick = 5;
+/** A stalled member gets one of its module's own inputs before every third tick or message, on average. */
+const commandsPerInput = 3;
 
-/** Returns the members of a new cluster of the model. Each is a first state, and a pure function for its steps. */
-function createModel(size, voters, oneEntryPerAppend, hasMembership) {
-  // The model has at least two members, so a sole voter gets a spare.
-  const names = ["a", "b", "c", "d", "e"].slice(0, Math.max(2, size));
-  const membership = {
-    voters: names.slice(0, voters),
-    learners: [],
-    removedMembers: "keep-running",
-    budgets: { reconfigurations: 1 },
-  };
-  const scenario = {
-    extends: "bootstrap",
-    electionTick,
-    oneEntryPerAppend,
-    cluster: names.map((name) => ({ name, term: 1, log: [] })),
-    ...(hasMembership && membership),
-  };
-  const { initial, getMember } = createCluster(variant, { scenario });
-  return names.map((name) => getMember(initial, name));
+/** Answers the commands of the protocol, as objects. It can also be imported. */
+export class Host {
+  clusters = new Map();
+  models = new Map();
+
+  constructor(variant) {
+    this.variant = variant;
+    this.declarations = this.createMembers(["a", "b", "c"])[0].declarations;
+    this.hasMembership = !this.declarations.unsupported.includes("membership");
+  }
+
+  respond(command) {
+    const { op, cluster, member, arg, seed } = command;
+    if (op === "hello") return this.greet();
+    if (op === "reset") {
+      const oneEntryPerAppend = seed % 2 === 1;
+      this.clusters.set(
+        cluster,
+        new Cluster(this.getModels(member, arg, oneEntryPerAppend), member),
+      );
+      return { note: oneEntryPerAppend ? "one entry in each append" : "appends of any size" };
+    }
+    try {
+      return this.clusters.get(cluster).members[member - 1].respond(command);
+    } catch (error) {
+      return { panic: error.message };
+    }
+  }
+
+  greet() {
+    const { unsupported, hasOwnQuorums, hasTiming, losesWrites, notices } = this.declarations;
+    const supportsOp = {
+      transfer: this.acceptsTransfers(),
+      // The clocks of a run drift freely, which breaks any read that rests on a lease.
+      read: !unsupported.includes("reads") && !hasTiming,
+      compact: !unsupported.includes("snapshots"),
+      add: this.hasMembership,
+      addLearner: this.hasMembership,
+      remove: this.hasMembership,
+      stall: true,
+      // The model has no queue of writes. One that a stalled disk holds up can only be lost.
+      finish: !losesWrites,
+      fail: !losesWrites,
+      suspect: notices.length > 0,
+    };
+    return {
+      name: "quorate's model",
+      electionTicks: 4 * electionTick,
+      network: unsupported.includes("duplicates") ? "once" : "any",
+      ops: Object.keys(supportsOp).filter((op) => supportsOp[op]),
+      clusters: true,
+      sizes: this.hasMembership ? null : [3, 3, 3, 5, 4, 2],
+      limits: hasOwnQuorums ? ["two-voters", "own-quorums"] : ["two-voters"],
+    };
+  }
+
+  /** Returns members of the model. Each is a first state, and a pure function for its steps. */
+  createMembers(names, fields) {
+    const cluster = names.map((name) => ({ name, term: 1, log: [] }));
+    const scenario = { extends: "bootstrap", electionTick, cluster, ...fields };
+    const { initial, getMember } = createCluster(this.variant, { scenario });
+    return names.map((name) => getMember(initial, name));
+  }
+
+  getModels(size, voters, oneEntryPerAppend) {
+    return this.models.getOrInsertComputed(`${size} ${voters} ${oneEntryPerAppend}`, () => {
+      // The model has at least two members, so a sole voter gets a spare.
+      const names = ["a", "b", "c", "d", "e"].slice(0, Math.max(2, size));
+      const membership = {
+        voters: names.slice(0, voters),
+        learners: [],
+        removedMembers: "keep-running",
+        budgets: { reconfigurations: 1 },
+      };
+      return this.createMembers(names, {
+        oneEntryPerAppend,
+        ...(this.hasMembership && membership),
+      });
+    });
+  }
+
+  /** A variant may refuse every transfer, and then must not be asked for one. */
+  acceptsTransfers() {
+    const names = ["a", "b", "c"];
+    const cluster = names.map((name, i) => ({
+      name,
+      term: 1,
+      role: i === 0 ? "leader" : "follower",
+      log: [{ term: 1, last: 1 }],
+      commit: 1,
+    }));
+    const [leader] = this.createMembers(names, { cluster });
+    const { node, sent } = leader.step({ kind: "transferLeader", to: 2 });
+    return node.leadTransferee !== 0 || sent.length > 0;
+  }
 }
-
-const { unsupported, hasOwnQuorums, hasTiming, losesWrites } = createModel(3, 3, false, false)[0]
-  .declarations;
-const hasMembership = !unsupported.includes("membership");
-
-/** A variant may refuse every transfer, and then must not be asked for one. */
-function acceptsTransfers() {
-  const cluster = ["a", "b", "c"].map((name, i) => ({
-    name,
-    term: 1,
-    role: i === 0 ? "leader" : "follower",
-    log: [{ term: 1, last: 1 }],
-    commit: 1,
-  }));
-  const { initial, getMember } = createCluster(variant, {
-    scenario: { extends: "bootstrap", electionTick, cluster },
-  });
-  const { node, sent } = getMember(initial, "a").step({ kind: "transferLeader", to: 2 });
-  return node.leadTransferee !== 0 || sent.length > 0;
-}
-
-const hello = {
-  version: 1,
-  electionTicks: 4 * electionTick,
-  clusters: true,
-  network: unsupported.includes("duplicates") ? "once" : "any",
-  ...(!hasMembership && { sizes: [3, 3, 3, 5, 4, 2] }),
-  ops: [
-    ...(acceptsTransfers() ? ["transfer"] : []),
-    // The clocks of a run drift freely, which breaks any read that rests on a lease.
-    ...(unsupported.includes("reads") || hasTiming ? [] : ["read"]),
-    ...(unsupported.includes("snapshots") ? [] : ["compact"]),
-    ...(hasMembership ? ["add", "remove"] : []),
-    ...(losesWrites ? ["stall"] : []),
-  ],
-  limits: hasOwnQuorums ? ["two-voters", "own-quorums"] : ["two-voters"],
-};
-
-const models = new Map();
 
 class Cluster {
   messages = [];
-  ticks = 0;
   /** The model's entries have no contents. This has the writes up to each entry, by its term and index. */
   writesUpTo = new Map();
   /** The writes for which no leader has appended an entry yet. */
   proposed = [];
 
-  constructor(size, voters, seed) {
-    const hasSmallAppends = seed % 2 === 1;
-    const key = `${size} ${voters} ${hasSmallAppends}`;
-    if (!models.has(key))
-      models.set(key, createModel(size, voters, hasSmallAppends, hasMembership));
+  constructor(models, size) {
     this.size = size;
-    this.members = models.get(key).map((model) => new Member(this, model));
-    this.note = hasSmallAppends ? "one entry in each append" : "appends of any size";
+    this.members = models.map((model) => new Member(this, model));
   }
 
   /** Returns the writes in a log up to an index. A leader's new entry gets the latest write that has none. */
@@ -105,39 +137,52 @@ class Cluster {
   }
 }
 
+const changeKinds = { add: "addVoter", addLearner: "addLearner", remove: "remove" };
+
+/** A pending snapshot has the ID of its receiver. */
+const applyJobId = 0;
+
 class Member {
   applied = [];
   /** The writes and reads whose clients wait here. A read has its index once the model has given one. */
   writes = new Set();
   reads = new Map();
-  /** The value of the cluster's `ticks` at this member's last two ticks. */
-  lastTicks = [0, 0];
+  isStalled = false;
 
   constructor(cluster, model) {
-    Object.assign(this, { cluster, model, node: model.node });
+    Object.assign(this, { cluster, model, server: model.server, node: model.node });
+  }
+
+  get membership() {
+    return this.node.membership ?? appliedMembership(this.node, this.model.rules);
   }
 
   respond(command) {
     this.sent = [];
+    this.seed = command.seed;
     // A step draws its timeouts from this list.
     this.draws = [1, 7, 49, 343].map(
       (divisor) => electionTick + (Math.floor(command.seed / divisor) % electionTick),
     );
+    if (command.op === "tick" || command.op === "deliver") this.takeOwnInput();
     this.perform(command);
     this.stepDownIfRemoved();
     return this.describe();
   }
 
-  perform({ op, arg, seed, body }) {
-    const { server } = this.model;
-    const isLeader = this.node.role === "leader";
-    const { voters } = appliedMembership(this.node, this.model.rules);
+  pick(choices) {
+    return choices[(this.seed >> 8) % choices.length];
+  }
+
+  perform({ op, arg, body }) {
     switch (op) {
       case "restart":
         Object.assign(this, { applied: [], writes: new Set(), reads: new Map() });
-        return this.restart(seed);
+        this.restart();
+        return this.endStall();
       case "tick":
-        return this.tick(seed);
+        if (!this.isStalled || this.node.disk) this.reportSnapshots();
+        return this.step({ kind: "tick" });
       case "deliver":
         return this.deliver(this.cluster.messages[body]);
       case "propose":
@@ -148,45 +193,91 @@ class Member {
         this.reads.set(String(arg), null);
         return this.step({ kind: "readIndex", context: String(arg) });
       case "transfer":
-        if (isLeader && arg !== this.node.id) this.step({ kind: "transferLeader", to: arg });
+        if (this.node.role === "leader" && arg !== this.node.id)
+          this.step({ kind: "transferLeader", to: arg });
         return;
       case "add":
-        if (isLeader) this.step({ kind: "propose", change: { kind: "addVoter", member: arg } });
-        return;
+      case "addLearner":
       case "remove":
-        if (isLeader && voters.length > 1)
-          this.step({ kind: "propose", change: { kind: "remove", member: arg } });
-        return;
+        return this.proposeChange(changeKinds[op], arg);
       case "compact":
-        if (!this.node.disk) this.node = server.compact(this.node);
+        if (!this.node.disk) this.node = this.server.compact(this.node);
+        return;
+      case "suspect":
+        for (const notice of this.model.declarations.notices)
+          if (notice.peer === arg) this.step(notice);
         return;
       case "stall":
-        this.node = server.stallDisk(this.node);
-        return;
+        return this.stall();
+      case "finish":
+      case "fail":
+        return this.endJob(arg, op === "fail");
       case "sync":
-        this.node = server.resumeDisk(this.node);
+        this.endStall();
+        return this.reportSnapshots();
     }
   }
 
-  restart(seed) {
-    const stored = this.model.server.listRestartStates(this.node);
-    this.node = stored[seed % stored.length];
+  restart() {
+    this.node = this.pick(this.server.listRestartStates(this.node));
     this.step({ kind: "restart" });
   }
 
-  /** Before a tick, the server reports the peers that have stopped, and the snapshots that have had their time. */
-  tick(seed) {
-    const { cluster } = this;
-    for (const notice of this.model.declarations.notices)
-      if (cluster.members[notice.peer - 1].lastTicks[1] < this.lastTicks[0]) this.step(notice);
-    cluster.ticks += 1;
-    this.lastTicks = [this.lastTicks[1], cluster.ticks];
+  /** An input counts as a fault, and must not come during a recovery. No member is stalled then. */
+  takeOwnInput() {
+    const { inputs } = this.model.declarations;
+    if (!this.isStalled || inputs.length === 0 || this.seed % commandsPerInput !== 0) return;
+    const input = this.pick(inputs);
+    this.note = `last input: ${Object.values(input).join(" ")}`;
+    this.step(input);
+  }
 
-    for (const { id, state } of this.node.progress) {
-      const message = { type: "MsgSnapStatus", from: id, term: 0, reject: seed % 2 === 0 };
-      if (state === "snapshot") this.step({ kind: "deliver", message });
-    }
-    this.step({ kind: "tick" });
+  /** Proposes the change itself, or a joint one with only that. A joint configuration must be left first. */
+  proposeChange(kind, member) {
+    const isWanted = (change) => change.kind === kind && change.member === member;
+    const changes = this.server.listChanges(this.node).filter((change) => {
+      if (this.membership.outgoing) return change.kind === "leaveJoint";
+      return isWanted(change) || (change.autoLeave && change.changes.every(isWanted));
+    });
+    if (changes.length > 0) this.step({ kind: "propose", change: this.pick(changes) });
+  }
+
+  stall() {
+    const { server, node } = this;
+    this.isStalled = true;
+    this.node = this.model.declarations.losesWrites
+      ? server.stallDisk(node)
+      : server.pauseApply(node);
+  }
+
+  endStall() {
+    this.isStalled = false;
+    this.node = this.server.resumeDisk(this.node);
+    if (this.node.isApplyPaused) this.step({ kind: "resumeApply" });
+  }
+
+  listJobs() {
+    const { node } = this;
+    if (!this.isStalled || node.disk) return [];
+    const snapshots = this.server
+      .listSnapshotReports(node)
+      .filter(({ reject }) => reject)
+      .map(({ from }) => ({ id: from, kind: "snapshot", canFail: true, note: `to ${from}` }));
+    const hasUnapplied = node.isApplyPaused && node.applied < node.commit;
+    return hasUnapplied ? [{ id: applyJobId, kind: "apply" }, ...snapshots] : snapshots;
+  }
+
+  endJob(id, hasFailed) {
+    if (id !== applyJobId)
+      return this.reportSnapshots(({ from, reject }) => from === id && reject === hasFailed);
+    this.endStall();
+    this.stall();
+  }
+
+  /** Either the snapshot or its response may have been lost, so by default the seed picks the outcome. */
+  reportSnapshots(isDue = ({ reject }) => reject === (this.seed % 2 === 0)) {
+    for (const message of this.server.listSnapshotReports(this.node).filter(isDue))
+      this.step({ kind: "deliver", message });
   }
 
   deliver(envelope) {
@@ -202,12 +293,13 @@ class Member {
   stepDownIfRemoved() {
     const { node } = this;
     if (node.role !== "leader" || node.disk) return;
-    if (!appliedMembership(node, this.model.rules).voters.includes(node.id)) this.restart(0);
+    const { voters, outgoing } = appliedMembership(node, this.model.rules);
+    if (!voters.includes(node.id) && !outgoing?.voters.includes(node.id)) this.restart();
   }
 
   step(input) {
     const before = this.node;
-    if (this.model.server.awaitsDisk(before)) return;
+    if (this.server.awaitsDisk(before)) return;
     const result = this.model.step({ ...input, draws: this.draws }, before);
     if (result.panic) throw new Error(result.panic);
 
@@ -225,7 +317,7 @@ class Member {
   }
 
   describe() {
-    const { node, cluster } = this;
+    const { node, cluster, membership } = this;
     const appliedIndex = Math.min(node.applied ?? node.commit, lastEntry(node).index);
     const applied = cluster.listWrites(node, appliedIndex);
     if (applied.length >= this.applied.length) this.applied = applied;
@@ -241,10 +333,17 @@ class Member {
       })),
       applied: this.applied,
       leader: node.role === "leader",
+      candidate: node.role !== "leader" && node.role !== "follower",
       term: node.term,
+      vote: node.vote,
       acked: this.applied.filter((write) => this.writes.delete(write)),
       reads: reads.map(([context]) => [Number(context), this.applied.length]),
-      voters: (node.membership ?? appliedMembership(node, this.model.rules)).voters,
+      voters: membership.voters,
+      outgoing: membership.outgoing?.voters,
+      learners: membership.learners,
+      votersIndex: node.membership ? lastEntry(node).index : appliedIndex,
+      jobs: this.listJobs(),
+      note: this.note,
       // What a stalled disk has not synced, a restart may rightly lose.
       ...(!node.disk && describeLog(node)),
     };
@@ -266,29 +365,17 @@ function summarize(message) {
 
 // The rest speaks the protocol, and suits any library.
 
-const clusters = new Map();
-
-function respond(command) {
-  if (command.op === "hello") return hello;
-  if (command.op === "reset") {
-    clusters.set(command.cluster, new Cluster(command.member, command.arg, command.seed));
-    return { note: clusters.get(command.cluster).note };
+function serve(host) {
+  // Commands arrive in batches, and one write for all of their answers is faster.
+  let answers = "";
+  function flush() {
+    process.stdout.write(answers);
+    answers = "";
   }
-  try {
-    return clusters.get(command.cluster).members[command.member - 1].respond(command);
-  } catch (error) {
-    return { panic: error.message };
-  }
+  createInterface({ input: process.stdin }).on("line", (line) => {
+    if (answers === "") process.nextTick(flush);
+    answers += `${JSON.stringify(host.respond(JSON.parse(line)))}\n`;
+  });
 }
 
-// Commands arrive in batches, and one write for all of their answers is faster.
-let answers = "";
-createInterface({ input: process.stdin }).on("line", (line) => {
-  if (answers === "") process.nextTick(flush);
-  answers += `${JSON.stringify(respond(JSON.parse(line)))}\n`;
-});
-
-function flush() {
-  process.stdout.write(answers);
-  answers = "";
-}
+if (import.meta.main) serve(new Host(process.argv[2] ?? "etcd-3.6"));

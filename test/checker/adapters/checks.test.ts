@@ -138,6 +138,20 @@ describe('the limit "two-voters"', () => {
   });
 });
 
+test("a recovery reports the members that are down to an adapter that lists suspect", async () => {
+  const listSuspicions = async (ops: "suspect"[]) => {
+    const { commands } = await runScript([], { ops }, (run) =>
+      recover(run, { seed: 0, down: [3], tasks: [] }),
+    );
+    const suspicions = commands.filter(({ op }) => op === "suspect");
+    return new Set(suspicions.map(({ member, arg }) => `${member} suspects ${arg}`));
+  };
+  expect(await listSuspicions(["suspect"])).toStrictEqual(
+    new Set(["1 suspects 3", "2 suspects 3"]),
+  );
+  expect(await listSuspicions([])).toStrictEqual(new Set());
+});
+
 describe("jobs", () => {
   const write = (id: number) => ({ id, kind: "write" }) as const;
   const stalls = (...ids: number[]): ScriptLine[] => [

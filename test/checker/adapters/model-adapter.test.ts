@@ -25,14 +25,20 @@ for (const [name, property] of [
   });
 }
 
+slowTest("a module gets the inputs that it declares", async (context) => {
+  const module = join(repositoryRoot, "checker/examples/disks/wiped-disk.mjs");
+  const { failures } = await searchModel(module, { seed: getTestSeed(context), steps: 1_000_000 });
+  expect(failures).toHaveLength(1);
+  expect(failures[0]!.run.states.map(({ note }) => note)).toContain("last input: wipe");
+});
+
 slowTest("etcd-3.6 passes behind the protocol, with every kind of request", async (context) => {
   const { failures, statistics } = await searchModel("etcd-3.6", {
     seed: getTestSeed(context),
     steps: 15_000,
   });
   expect(failures).toStrictEqual([]);
-  const { stalls, jobs, learners, ...others } = statistics.exercised;
-  expect(Math.min(...Object.values(others))).toBeGreaterThan(0);
+  expect(Math.min(...Object.values(statistics.exercised))).toBeGreaterThan(0);
 });
 
 slowTest("a clean run names the recovery that the adapter has excused", async () => {
