@@ -178,7 +178,7 @@ export const sentSchema = Type.Object({
   ),
   body: Type.Unknown({
     description:
-      "Any JSON value, which comes back in `deliver`. It can be the serialized message, or its position in a list of yours",
+      "Any JSON value, which comes back in `deliver`, perhaps several times. It can be the serialized message, or its position in a list of yours",
   }),
   note: optional(textSchema, 'What the message says, such as `"term 3, index 7"`'),
 });

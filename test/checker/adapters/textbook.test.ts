@@ -48,3 +48,19 @@ for (const [switches, property] of [
     expect(failures).toMatchObject([{ property, verdict: "violated" }]);
   });
 }
+
+extendedTest("a member that replies before its write has ended fails", async (context) => {
+  const report = await search(`--first --seed ${getTestSeed(context)}`, "plain repliesEarly");
+  expect(report.answer).toBe("fail");
+});
+
+slowTest("an adapter that ignores restarts is unknown", async (context) => {
+  const report = await search(`--steps 20000 --seed ${getTestSeed(context)}`, "keepsMemory");
+  expect(report).toMatchObject({ answer: "unknown", failures: [] });
+});
+
+slowTest("an adapter that ignores compact has taken no snapshot", async (context) => {
+  const report = await search(`--steps 10000 --seed ${getTestSeed(context)}`, "ignoresCompact");
+  expect(report.exercised.snapshots).toBe(0);
+  expect(report.notChecked.flatMap(({ names }) => names)).toContain("snapshots");
+});

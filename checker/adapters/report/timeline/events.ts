@@ -45,7 +45,7 @@ const minLaps = 3;
 const maxEpisodesPerLap = 12;
 
 export function isRoutine(step: PlacedStep): boolean {
-  if (!step.isRecovery || (step.op !== "tick" && step.op !== "deliver")) return false;
+  if (!step.isRecovery || !["tick", "suspect", "deliver"].includes(step.op)) return false;
   // An adapter's note may count ticks.
   const [before, after] = [stateBefore(step), stateAfter(step)].map((state) =>
     omit(state, ["note"]),
@@ -93,7 +93,7 @@ function findElection(steps: Steps, start: number): Steps | null {
     const step = steps[i]!;
     const isConsequence =
       (step.delivered?.sendStep ?? -1) >= timeout.index && step.arrival !== "again";
-    const isSilentTick = step.op === "tick" && step.sent.length === 0 && isRoutine(step);
+    const isSilentTick = step.op !== "deliver" && step.sent.length === 0 && isRoutine(step);
     if (!isConsequence && !isSilentTick) return null;
     if (isVictory(step)) return steps.slice(start, i + 1);
   }

@@ -110,6 +110,8 @@ function describeAction(steps: Steps, origin: string | undefined): string {
       return `the disk of ${member} stalls${times}`;
     case "sync":
       return `the disk of ${member} completes its writes${times}`;
+    case "suspect":
+      return `${member} is told${times} that ${arg} is down`;
     case "finish":
     case "fail": {
       const pending = stateBefore(step).jobs?.find(
