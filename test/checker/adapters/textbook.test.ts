@@ -55,7 +55,10 @@ extendedTest("a member that replies before its write has ended fails", async (co
 });
 
 slowTest("an adapter that ignores restarts is unknown", async (context) => {
-  const report = await search(`--steps 20000 --seed ${getTestSeed(context)}`, "keepsMemory");
+  const report = await search(
+    `--steps 20000 --seed ${getTestSeed(context)}`,
+    "keepsMemory no-stopsOnError",
+  );
   expect(report).toMatchObject({ answer: "unknown", failures: [] });
 });
 
