@@ -10,8 +10,8 @@ import type { ClusterStep } from "#model/cluster/path.ts";
 import type { ClusterState } from "#model/cluster/system.ts";
 import type { TraceClaim } from "#traces/format/documents.ts";
 import {
+  classifyHandling,
   explainPendingWrite,
-  forwardsWrite,
   isClientWaiting,
   isOrdinaryAction,
   isWritePending,
@@ -60,7 +60,7 @@ function observeStep({ cluster }: Execution, step: ClusterStep) {
   const before = step.before.localStates[step.action.member - 1]!.node;
   const after = step.after.localStates[step.action.member - 1]!.node;
   const isSubmission = step.action.kind === "propose";
-  return { isSubmission, forwards: forwardsWrite(cluster, before, step), before, after };
+  return { isSubmission, handling: classifyHandling(cluster, before, step), before, after };
 }
 
 /** Adds `hasManualJoint` to a state, which a search records as it goes (see `followJointRequests`). */

@@ -1,4 +1,4 @@
-// Correct: a follower drops writes, and notes for its metrics that it has.
+// Correct: a follower refuses writes, and notes for its metrics that it has.
 import { ignore, update } from "quorate";
 export const variant = {
   extends: "etcd-3.6",
@@ -6,7 +6,7 @@ export const variant = {
   init: () => ({}),
   step(node, input, rules, base) {
     if (input.kind === "propose" && node.role !== "leader")
-      return update(ignore(node), { own: { dropped: true } });
+      return update({ ...ignore(node), error: "not the leader" }, { own: { dropped: true } });
     return base(node, input, rules);
   },
 };
