@@ -14,7 +14,9 @@ export const variant = {
     if (input.kind === "deliver") return receive(node, input, rules, base);
     if (input.kind === "propose") return appendWrite(node);
     if (input.kind === "transferLeader") return { ...ignore(node), error: "no transfers" };
-    if (input.kind === "tick" && node.role === "leader") return sendToAll(ignore(node), sendAppend);
+    // A sole member gets no answers, so a leader also advances its commit index on each tick.
+    if (input.kind === "tick" && node.role === "leader")
+      return sendToAll(advanceCommit(ignore(node)), sendAppend);
     return base(node, input, rules);
   },
 };

@@ -105,15 +105,19 @@ export function listAllowedSizes(question: Question, preferred: readonly number[
   return allowed.length > 0 ? allowed : sizes;
 }
 
-const probeSizes = memoizeByObject((variant: RaftVariant): number[] => {
-  if (findLoadedModule(variant.rules.module)?.design.allowsStart === undefined) return otherSizes;
+const probeSizes = memoizeByObject((variant: RaftVariant): number[] =>
+  otherSizes.filter((size) => allowsSize(variant, size)),
+);
+
+/** Tests whether a module allows some initial state with so many members. */
+export function allowsSize(variant: RaftVariant, size: number): boolean {
+  if (findLoadedModule(variant.rules.module)?.design.allowsStart === undefined) return true;
   const setup = buildModel(variant, { scenario: "bootstrap" });
-  const sampling = { setup, seed: 1, effort: 1, electionTicks: [setup.scenario.electionTick] };
+  const electionTicks = [setup.scenario.electionTick];
+  const sampling = { setup, seed: 1, effort: 1, electionTicks, sizes: [size] };
   const random = new Random(1);
-  const allowsOne = (size: number) =>
-    isAllowed(drawStart({ ...sampling, sizes: [size] }, random).setup);
-  return otherSizes.filter((size) => range(probes).some(() => allowsOne(size)));
-});
+  return range(probes).some(() => isAllowed(drawStart(sampling, random).setup));
+}
 
 /**
  * Returns the sizes for a random search: the preferred ones if the module allows any of them, and otherwise

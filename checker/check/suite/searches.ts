@@ -33,10 +33,16 @@ import {
 } from "#model/cluster/scenarios/scenarios.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import { findDeclaredTiming } from "#model/cluster/timers/timing.ts";
+import { modelsMembership } from "#model/cluster/variants/borrowed-rules.ts";
 import { mayLoseWrites } from "#model/raft/disk.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import { selectAllowedSetup, selectArrangement, selectSampledSizes } from "./allowed-clusters.ts";
+import {
+  allowsSize,
+  selectAllowedSetup,
+  selectArrangement,
+  selectSampledSizes,
+} from "./allowed-clusters.ts";
 import type { SkipReason } from "#checker/answer/decide-verdict.ts";
 import { isAboutOneScenario, type Question } from "#checker/check/question.ts";
 import type { SearchName } from "#checker/check/result.ts";
@@ -361,6 +367,19 @@ export const faultsThenRecovery =
         setup: buildEmptyCluster(question),
       },
     ];
+  };
+
+/** The same in a cluster of one. A variant with membership changes gets its sole voters from those. */
+export const recoveryOfOne =
+  (sample: Sample): SearchLister =>
+  (question) => {
+    const { variant, options } = question;
+    if (modelsMembership(variant) || options.members !== undefined || !allowsSize(variant, 1))
+      return [];
+    return faultsThenRecovery(sample)(question).map(({ scope, ...search }) => ({
+      ...search,
+      scope: { ...(scope as SampleScope), sizes: [1] },
+    }));
   };
 
 /** One run of a built-in scenario, until the follower that it begins with has caught up. */

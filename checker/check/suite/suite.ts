@@ -54,6 +54,7 @@ import {
   ofBase,
   proofIds,
   randomFaults,
+  recoveryOfOne,
   scenario,
   scenarioForProgress,
   scenarioForSafety,
@@ -175,6 +176,7 @@ const powerLossSample = inParts(8, randomFaults({ steps: 970_000, stream: 5 }));
 const shortTimedSample = timedFaults({ steps: 100_000, stream: 1, loadShare: 0 });
 const longTimedSample = inParts(3, timedFaults({ steps: 300_000, stream: 0 }));
 const shortRecovery = faultsThenRecovery({ steps: 50_000, stream: 1 });
+const soleRecovery = recoveryOfOne({ steps: 2000, stream: 7 });
 /** It builds on the states that it has saved, and finds rare traps late, so two halves would miss them. */
 const longRecovery = faultsThenRecovery({ steps: 250_000, stream: 0 });
 /** Of three members, a leader and its successor are already a quorum, so most of these have five. */
@@ -288,6 +290,7 @@ const quickSuite: readonly Line[] = [
   [transferAfterLostAppend,                          [handsOver],               attempt],
   [when(maySendSnapshot, snapshotOverLeftovers),     [safety, catchesUp],       attempt],
   [soleVoter,                                        [safety, reads],           attempt],
+  [soleRecovery,                                     [recovers],                attempt],
   [memberDown,                                       [own],                     attempt],
   [anyCrashes,                                       [own],                     attempt],
   [largeShortRejoin,                                 [commits],                 required],

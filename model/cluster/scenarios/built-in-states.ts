@@ -76,7 +76,13 @@ export const initialStatesByScenario: Readonly<Record<ScenarioName, InitialState
       return healthy.role === "leader" ? healthy : { ...healthy, commit: freshIndex - 1 };
     },
   },
-  bootstrap: { ...defaultLimits, minTerm: null, member: (_id, term) => ({ ...emptyMember, term }) },
+  // Only a random search has a cluster of one.
+  bootstrap: {
+    ...defaultLimits,
+    minMembers: 1,
+    minTerm: null,
+    member: (_id, term) => ({ ...emptyMember, term }),
+  },
   // Two leaders with conflicting logs need a third member to elect them.
   "figure-8": {
     minMembers: 3,

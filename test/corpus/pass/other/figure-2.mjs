@@ -12,7 +12,8 @@ export const variant = {
     if (input.kind === "deliver") return receive(node, input, rules, base);
     if (input.kind === "propose") return appendWrite(node);
     if (input.kind === "transferLeader") return { ...ignore(node), error: "no transfers" };
-    if (input.kind === "tick" && node.role === "leader") return sendToAll(ignore(node), sendAppend);
+    if (input.kind === "tick" && node.role === "leader")
+      return sendToAll(advanceCommit(ignore(node)), sendAppend);
     return base(node, input, rules);
   },
 };
