@@ -25,6 +25,11 @@ export interface Coverage {
   readonly isExact: boolean;
   /** Whether the task could take every kind of step, as only one with random faults can. */
   readonly triesEveryStep: boolean;
+  /**
+   * Whether the task has seen only a few executions of a state that no other search has, such as a long lag.
+   * The code that only it has run then counts as not yet searched.
+   */
+  readonly isGlimpse?: boolean;
 }
 
 export interface Statement {
@@ -61,10 +66,17 @@ export function assessCoverage(results: readonly MeasuredResult[], base: string)
     return [{ property: codeCoverage, verdict: "unknown", reason }];
   }
 
+  const verdict = mustRunAll ? "unknown" : "not checked";
   const unreached = listUnreached(coverages);
-  if (unreached.length === 0) return [];
-  const reason = `a statement, branch or operand at ${formatLocations(unreached)} never ran`;
-  return [{ property: codeCoverage, verdict: mustRunAll ? "unknown" : "not checked", reason }];
+  if (unreached.length > 0) {
+    const reason = `a statement, branch or operand at ${formatLocations(unreached)} never ran`;
+    return [{ property: codeCoverage, verdict, reason }];
+  }
+
+  const unsearched = listUnreached(coverages.filter(({ isGlimpse }) => !isGlimpse));
+  if (unsearched.length === 0) return [];
+  const reason = `the code at ${formatLocations(unsearched)} runs only while a member is far behind, and no search has covered that`;
+  return [{ property: codeCoverage, verdict, reason }];
 }
 
 /** Lists the statements that none of some tasks has run. */

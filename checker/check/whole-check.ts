@@ -15,8 +15,27 @@ const wholeCheck = { kind: "wholeCheck", id: "whole-check", where: "in the whole
 /** Returns a result for each thing that none of the tasks has put to the test. */
 export function assessWholeCheck(row: Row, tasks: readonly Task[]): Result[] {
   const { question, results } = row.question.variant.rollout ? toRowOfNew(row) : row;
-  const gaps = listGaps(results, question.named, listExpectations(question, tasks));
+  const gaps = listGaps(
+    markGlimpses(results, tasks),
+    question.named,
+    listExpectations(question, tasks),
+  );
   return gaps.map((gap) => ({ search: wholeCheck, ...gap }));
+}
+
+/** Safety may hold with the long lag although the search for a livelock has given up there, or the reverse. */
+function markGlimpses(results: readonly Result[], tasks: readonly Task[]): Result[] {
+  const fallbacks = tasks.filter(({ scope }) => scope.kind === "scenario");
+  const hasGivenWay = ({ search, property, verdict }: Result): boolean =>
+    verdict === "none found" &&
+    fallbacks.some((task) => task.unlessProved === search.id && task.properties.includes(property));
+  const ids = results.filter(hasGivenWay).map(({ search }) => search.id);
+
+  return results.map((result) =>
+    result.coverage !== undefined && ids.includes(result.search.id)
+      ? { ...result, coverage: { ...result.coverage, isGlimpse: true } }
+      : result,
+  );
 }
 
 function listExpectations(question: Question, tasks: readonly Task[]): Expectations {

@@ -81,6 +81,28 @@ test("a design may exclude the states in which a snapshot meets leftover entries
   expect(new Set(verdicts)).toEqual(new Set(["not checked"]));
 });
 
+slowTest.for(["sole-never-commits", "sole-never-reads"])(
+  "%s fails in a cluster of one, which the paper's Raft passes",
+  async (name) => {
+    const { traces } = await runSearch(findCase(name), "after-faults/7");
+    expect(replay(parseTrace(JSON.stringify(traces["EventuallyRecovers"]))).ok).toBe(true);
+    expect((await runSearch(paperRaft, "after-faults/7")).verdict).toBe("pass");
+  },
+);
+
+slowTest("a follower may refuse a write, but not drop it in silence", async () => {
+  const small = { scenario: findCase("led-pair.json"), electionTick: 3 };
+  const { culprit } = await ask(findCase("drops-writes"), "EventuallyCommitted", small);
+  expect(culprit!.reason).toContain("neither forwards a write nor returns an error");
+  expect(replay(parseTrace(JSON.stringify(culprit!.trace))).ok).toBe(true);
+  expect((await ask(findCase("no-forwarding"), "EventuallyCommitted", small)).verdict).toBe("pass");
+});
+
+extendedTest("a livelock that needs the long lag does not pass a quick check", async () => {
+  const { verdict, culprit } = await runSearch(findCase("far"), "scenario");
+  expect([verdict, culprit!.search.id]).toEqual(["unknown", "rejoin"]);
+});
+
 const goesBackByOne = () => edit("Math.min(index, rejectHint + 1)", "index", paperRaft);
 
 slowTest("one run follows a port that goes back entry by entry across the whole lag", async () => {
