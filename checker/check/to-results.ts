@@ -12,7 +12,7 @@ import { pickPanic, type MethodRun } from "#checker/core/findings/method.ts";
 import { describeReason, type Reason } from "#checker/core/findings/reasons.ts";
 import { eventuallyStableLeader } from "#checker/core/properties/progress-properties.ts";
 import { submitsWrite } from "#checker/core/properties/properties.ts";
-import { findTestedAssumptions } from "#checker/methods/tested-assumptions.ts";
+import { listTestedAssumptions } from "#checker/methods/tested-assumptions.ts";
 import { budgetDefinitions } from "#model/cluster/scenarios/budgets.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { Writable } from "#model/raft/update.ts";
@@ -23,6 +23,7 @@ import {
   decideVerdict,
   failsBySkippedPremise,
   isReported,
+  type Decision,
 } from "#checker/answer/decide-verdict.ts";
 import type { Evidence, Provenance, Result } from "./result.ts";
 import { markCutShort, type Task } from "./task.ts";
@@ -51,7 +52,7 @@ export function toResults(
 
       const result = {
         ...subject,
-        ...decideVerdict(task, conclusion, (reason) => describeWithAdvice(reason, task)),
+        ...explainDecision(task, conclusion),
         ...evidence,
         bounds: narrowBounds(bounds, conclusion.finding),
         ...(picture && conclusion.finding.property === eventuallyStableLeader && { picture }),
@@ -59,6 +60,15 @@ export function toResults(
       };
       return lackedResources ? markCutShort(result) : result;
     });
+}
+
+/** Adds to the reason for a missing answer what the user can do about it. */
+function explainDecision(task: Task, conclusion: Conclusion): Decision & Pick<Evidence, "growth"> {
+  const decision = decideVerdict(task, conclusion, (reason) => describeWithAdvice(reason, task));
+  const growth = conclusion.run?.searches.find((search) => search.growth)?.growth;
+  const isOpen = decision.verdict === "unknown" || decision.verdict === "none found";
+  if (growth === undefined || !isOpen || decision.cause === "suspicion") return decision;
+  return { ...decision, reason: `${decision.reason}, while ${growth} kept growing`, growth };
 }
 
 /** The capacity of a channel grows with the delay, so a fixed number could be lower than the one in effect. */
@@ -103,8 +113,8 @@ function collectEvidence(
   if (run.stopReason === "states") evidence.hasReachedSize = true;
   if ("estimate" in finding) evidence.recovery = finding.estimate;
 
-  const assumption = findTestedAssumptions(run, setup.variant);
-  if (finding.verdict === "holds" && assumption !== undefined) evidence.assumes = assumption;
+  const assumptions = listTestedAssumptions(run, setup.variant, finding.property);
+  if (finding.verdict === "holds" && assumptions.length > 0) evidence.assumes = assumptions;
   return evidence;
 }
 

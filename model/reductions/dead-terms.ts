@@ -51,7 +51,7 @@ export function numberCopyableDeadTerms(
 }
 
 /** The size of a block. It leaves room for the large gaps among the live terms, which share one block. */
-const termBlock = 64 * largeGap;
+export const termBlock = 64 * largeGap;
 
 /** Tests whether a number of `numberCopyableDeadTerms` may stand for several terms. */
 export const isMergedTerm = (term: number): boolean => Math.floor(term / termBlock) % 2 === 1;

@@ -58,3 +58,9 @@ export function compressGaps(
   }
   return { numbers, shrinkages };
 }
+
+/** A renumbered value is the sum of the gaps below it. Returns that of the small ones, and counts the others. */
+export function splitIntoGaps(number: number): { small: number; largeGaps: number } {
+  const largeGaps = Math.round(number / largeGap);
+  return { small: number - largeGaps * largeGap, largeGaps };
+}

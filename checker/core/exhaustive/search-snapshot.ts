@@ -3,6 +3,7 @@
 import type { ClusterTransitionSystem, ClusterState } from "#model/cluster/system.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import { selectReductions } from "#model/reductions/registry.ts";
+import { findGrowth } from "./growth.ts";
 import type { ClusterSearchResult } from "./incompleteness.ts";
 import { exploreStateSpace } from "#checker/core/explore/explore.ts";
 import type { Limits } from "#checker/core/explore/limits.ts";
@@ -34,11 +35,13 @@ export function exploreStateGraph(
 /** Returns the statistics of a search, as a method reports them. */
 export function toStatistics({ setup, explored }: SearchSnapshot) {
   const { states, frontier, stopReason, boundHits, actions } = explored;
+  const growth = stopReason === null ? undefined : findGrowth(explored, setup.scenario);
   return {
     states,
     frontier,
     stopReason,
     ...findPanic(explored),
+    ...(growth !== undefined && { growth }),
     reductions: selectReductions(setup),
     boundHits,
     actions,

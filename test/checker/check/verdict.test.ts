@@ -19,6 +19,7 @@ import {
   selectForEachProperty,
 } from "#checker/check/culprits.ts";
 import { exitCodes } from "#checker/cli/exit-codes.ts";
+import { chooseHint } from "#checker/cli/output/hints.ts";
 import { isEndedBy, isEndedByFinding, policies, type Policy } from "#checker/check/policy.ts";
 import { toResults } from "#checker/check/to-results.ts";
 import { assessWholeCheck } from "#checker/check/whole-check.ts";
@@ -244,6 +245,13 @@ specify("the coverage of a change", describeCoverage, {
       measured("everydayFault", [], {}, stable),
     ],
   },
+  "unknown, as the code at mine.ts:2 runs only while a member is far behind, and no search has covered that":
+    {
+      "one run across the long lag has run it": [
+        measured("randomFaults", [2]),
+        measured("randomFaults", [], { triesEveryStep: false, isGlimpse: true }),
+      ],
+    },
   [`not checked, as ${neverRan}`]: {
     "only a scenario was searched": [measured("scenario", [2])],
     "only progress was sampled": [measured("randomFaults", [2], {}, stable)],
@@ -262,6 +270,29 @@ specify("the coverage of a change", describeCoverage, {
       measured("everydayFault", [], {}, stable),
     ],
   },
+});
+
+test("the long lag counts as searched only if no part of it has given way to the short one", () => {
+  const fallback = buildTask({ properties: [stable], unlessProved: "scenario" });
+  const assess = (verdict: Result["verdict"]) => {
+    const results = [
+      measured("randomFaults", [2]),
+      measured("scenario", []),
+      buildResult(stable, verdict),
+    ];
+    return assessWholeCheck(buildRow(results), [fallback]).map(({ verdict }) => verdict);
+  };
+  expect(assess("holds")).toEqual([]);
+  expect(assess("none found")).toEqual(["unknown"]);
+});
+
+test("a search in which something kept growing says what", () => {
+  const searches = [buildSearch({ stopReason: "time", growth: "own.beats" })];
+  const runs = [buildRun([unknown()], { searches })];
+  const conclusions = drawConclusions([findProperty("NoPanic")!], runs, false);
+  const results = toResults(buildTask(), { conclusions, runs }, undefined);
+  expect(results[0]!.reason).toContain("own.beats kept growing");
+  expect(chooseHint(buildRow(results))).toMatch(/^No search ends while own.beats grows/);
 });
 
 test("two statements of one line may be run by different searches", () => {

@@ -1,9 +1,9 @@
 /**
  * Checks invariants on states with real terms, for any number of campaigns.
  *
- * A user's invariant may say "no term exceeds 160", so its search cannot renumber the terms. In a livelock
+ * A user's invariant may say "no term exceeds 160", so its search cannot simply renumber the terms. In a livelock
  * they grow forever, and the search would never end. It therefore allows only so many campaigns, and we
- * double that bound until no execution reaches it, every invariant is violated, or the search becomes too
+ * double that bound until no execution reaches it, every invariant is decided, or the search becomes too
  * large. In the last case the answer is "no violation within 32 campaigns", and not "holds".
  */
 
@@ -14,24 +14,51 @@ import { hasReason, isViolated, weaken, type Finding } from "#checker/core/findi
 import type { MethodOutcome } from "#checker/core/findings/method.ts";
 import type { InvariantRequest } from "./request.ts";
 
-/** The state limit of a search with a doubled bound, unless the user sets one. It takes seconds. */
+/** The state limit of a search beyond the first bound, unless the user sets one. It takes seconds. */
 const maxStatesAfterDoubling = 150_000;
 
-/** @param request - Its setup must have the first bound on campaigns. */
+type Search = (request: InvariantRequest) => Promise<MethodOutcome>;
+
+/**
+ * @param request - Its setup must have the first bound on campaigns.
+ * @param prove - Is tried once that bound is reached. It returns the invariants that hold without any bound.
+ */
 export async function searchWithGrowingBound(
   request: InvariantRequest,
-  search: (request: InvariantRequest) => Promise<MethodOutcome>,
+  search: Search,
+  prove?: Search,
 ): Promise<MethodOutcome> {
   const outcome = await search(request);
+  const { stopReason, boundHits } = outcome.searches[0]!;
+  if (stopReason !== null || !boundHits?.["campaigns"]) return outcome;
+
+  const candidates = outcome.findings.filter(({ verdict }) => verdict === "holds");
+  const proof = candidates.length > 0 ? await prove?.(narrowTo(candidates, request)) : undefined;
+  if (!proof?.findings.length) return await searchBeyondBound(request, search, outcome);
+
+  const isProved = ({ property }: Finding) =>
+    proof.findings.some((each) => each.property === property);
+  const [proved, others] = partition(outcome.findings, isProved);
+  const rest = await searchBeyondBound(request, search, { ...outcome, findings: others });
+  return {
+    findings: [...proved, ...rest.findings],
+    searches: [...proof.searches, ...rest.searches],
+  };
+}
+
+/** @param outcome - That of the request's own bound, which some execution has reached. */
+async function searchBeyondBound(
+  request: InvariantRequest,
+  search: Search,
+  outcome: MethodOutcome,
+): Promise<MethodOutcome> {
   const [violated, open] = partition(outcome.findings, isViolated);
-  const { states, stopReason, boundHits } = outcome.searches[0]!;
-  const hasReachedBound = Boolean(boundHits?.["campaigns"]);
-  if (open.length === 0 || stopReason !== null || !hasReachedBound) return outcome;
+  if (open.length === 0) return outcome;
 
   const bound = request.setup.searchConfig.bounds.maxCampaigns!;
-  const doubled = doubleBound(request, bound, open);
+  const doubled = withBound(narrowTo(open, request), 2 * bound);
   // Twice the campaigns are unlikely to fit where twice the states would not.
-  const mayFit = 2 * states <= doubled.limits.options.maxStates;
+  const mayFit = 2 * outcome.searches[0]!.states <= doubled.limits.options.maxStates;
   const larger = mayFit ? await searchWithGrowingBound(doubled, search) : null;
 
   const findings = open.map((finding) => {
@@ -41,19 +68,20 @@ export async function searchWithGrowingBound(
   return { findings: [...violated, ...findings], searches: (larger ?? outcome).searches };
 }
 
-function doubleBound(
-  { setup, properties, limits, announce }: InvariantRequest,
-  bound: number,
-  open: readonly Finding[],
-): InvariantRequest {
-  const searchConfig = overrideSearchConfig(setup.searchConfig, { maxCampaigns: 2 * bound });
+/** Returns a request for the properties of some findings. */
+function narrowTo(open: readonly Finding[], request: InvariantRequest): InvariantRequest {
+  const { properties, limits } = request;
   const hasLimit = limits.options.maxStates !== Infinity;
   return {
-    setup: { ...setup, searchConfig },
+    ...request,
     properties: properties.filter((asked) => open.some(({ property }) => property === asked)),
     limits: hasLimit ? limits : limits.with({ maxStates: maxStatesAfterDoubling }),
-    announce,
   };
+}
+
+function withBound(request: InvariantRequest, maxCampaigns: number): InvariantRequest {
+  const searchConfig = overrideSearchConfig(request.setup.searchConfig, { maxCampaigns });
+  return { ...request, setup: { ...request.setup, searchConfig } };
 }
 
 /** Returns the finding of the largest bound whose search has finished. `finding` is that of `bound`. */

@@ -30,6 +30,7 @@ import type { ModelSetup } from "#model/cluster/setup.ts";
 import { createAnnouncer, recordFindings, shortenViolations } from "./counterexamples.ts";
 import { searchWithGrowingBound } from "./growing-bound.ts";
 import { HistorySearch } from "./history-search.ts";
+import { searchRenumberedStates } from "./renumbered-search.ts";
 import { createModel, type InvariantModel, type InvariantRequest } from "./request.ts";
 
 export const invariantSearch: Method<ClusterInvariant> = {
@@ -49,7 +50,12 @@ export const invariantSearch: Method<ClusterInvariant> = {
     return searchWithModuleSafeguards({ ...setup, searchConfig }, (model) => {
       const request = { setup: model, properties, limits, announce };
       if (!needsBound) return searchInvariants(request);
-      return searchWithGrowingBound(request, searchExactly);
+      const mayRenumber = setup.searchConfig.reductions.termNormalization;
+      return searchWithGrowingBound(
+        request,
+        searchExactly,
+        mayRenumber ? searchRenumberedStates : undefined,
+      );
     });
   },
 };

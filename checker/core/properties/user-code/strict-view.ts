@@ -23,6 +23,9 @@ export class UnknownFieldError extends Error {}
 /** Stands for the value of a timer that the search does not track. To read it is an error too. */
 export const untrackedTimer = Symbol("untracked timer");
 
+/** Stands for entries whose terms a search has merged. To read them is an error too. */
+export const mergedEntries = Symbol("merged entries");
+
 type OptionalField<T> = {
   [Field in keyof T]-?: undefined extends T[Field] ? Field : never;
 }[keyof T];
@@ -79,6 +82,8 @@ export const rejectUnknownFields = <T extends object>(object: T, holder: string)
         throw new UnknownFieldError(
           `"${String(field)}", which has no value in this scenario, because a timer may expire at any time. Check a scenario that counts ticks, such as rejoin`,
         );
+      if (value === mergedEntries)
+        throw new UnknownFieldError(`"${String(field)}", of which the search has merged old terms`);
       if (value !== undefined || typeof field === "symbol" || field === "toJSON") return value;
       if (Array.isArray(target)) {
         // `members[7]`, and `members[i]` with an undefined `i`, are failed lookups and no misspellings.

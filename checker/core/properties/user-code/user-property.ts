@@ -20,6 +20,7 @@ import type { ClusterState, ClusterTransitionSystem } from "#model/cluster/syste
 import { memoizeByObject } from "#model/memoize.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
 import { GuardedCalls, type PropertySource } from "./guarded-calls.ts";
+import { listNestedObjectValues } from "./purity.ts";
 import {
   combineViews,
   getStateView,
@@ -60,6 +61,8 @@ export interface UserProperty {
 export interface AdaptedUserProperty extends ClusterInvariant {
   /** The file or API option that defines the property. */
   readonly origin: string;
+  /** Lists the integers in its code, and in the top-level variables of its file. */
+  readonly listConstants: () => number[];
   /** Tests one member's step, and the state that follows it. A random search has its own views for that. */
   readonly isViolatedBy: (before: MemberView, after: MemberView, state: StateView) => boolean;
 }
@@ -143,6 +146,7 @@ export function adaptUserInvariant(
     kind: "user",
     source: origin,
     origin,
+    listConstants: () => listIntegers([checkState, checkTransition, source?.readVariables()]),
     isViolatedBy: (before, after, state) =>
       testState(state) !== null || testStep(before, after) !== null,
     checkState: checkState ? (state) => testState(getStateView(state)) : null,
@@ -152,4 +156,13 @@ export function adaptUserInvariant(
     relevant: (state) =>
       relevant === undefined || calls.runTest("relevant", () => relevant(getStateView(state))),
   };
+}
+
+function listIntegers(root: unknown): number[] {
+  const numbers = listNestedObjectValues(root).flatMap((value) => {
+    if (typeof value !== "function") return typeof value === "number" ? value : [];
+    const literals = String(value).match(/\b\d\w*/g) ?? [];
+    return literals.map((text) => Number(text.replaceAll("_", "")));
+  });
+  return [...new Set(numbers)].filter(Number.isSafeInteger);
 }

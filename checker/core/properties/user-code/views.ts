@@ -180,6 +180,15 @@ export const withFullStateObservation = (
   }),
 });
 
+/** Returns an observation of {@link withFullStateObservation} that carries another view of its member. */
+export const changeMemberView = (
+  observation: ObservableMemberState & WithView<MemberView>,
+  change: (view: MemberView) => MemberView,
+): ObservableMemberState => ({
+  ...observation,
+  ...carryView(change(observation.plainView!), "members"),
+});
+
 /** Returns the view that an observation of {@link withFullStateObservation} carries. */
 export function getView<View>(observation: object): View {
   const view = (observation as WithView<View>).getStrictView?.();
