@@ -3,6 +3,7 @@
  * that an earlier run has left in the adapter can pass for a flaw of the library.
  */
 
+import type { Hello } from "#checker/adapters/protocol/schema.ts";
 import type { Violation } from "#checker/adapters/run/properties.ts";
 import type { Run } from "#checker/adapters/run/run.ts";
 import type { Schedule } from "#checker/adapters/run/schedule.ts";
@@ -37,7 +38,7 @@ export const patience = { search: 30, full: 300 };
 const shrinkingPatiences = [10, patience.search];
 
 const maxReplays = 10;
-/** Replays that cost more than this, in commands, end as soon as the failure has come back twice. */
+/** Replays that cost more than this, in commands, end as soon as the failure has come back. */
 const maxReplayCost = 20_000;
 
 /** Shrinking waits for a hang only briefly. The replays of its result wait for the full time. */
@@ -47,12 +48,17 @@ export interface InvestigationOptions extends ReplayOptions {
   readonly sizes: readonly number[];
 }
 
+/** The many ticks of a stuck cluster can leave together. A death could then not be blamed on its step. */
+export const maySendAhead = ({ clusters, deterministic }: Hello): boolean =>
+  clusters === true && deterministic === true;
+
 /** A process that dies ends all of its runs, and may have died of what earlier ones left. So a death is repeated alone. */
 export function adaptOptions<Options extends ReplayOptions>(
   options: Options,
-  { death }: Violation,
+  { death, isStuck }: Violation,
   isHasty = false,
 ): Options {
+  if (isStuck) return { ...options, sendsAhead: maySendAhead(options.hello) };
   if (death === undefined) return options;
   const maxCallMs = options.maxCallMs * (isHasty && death.isHang ? hastyFraction : 1);
   return { ...options, lanes: 1, isEachAlone: true, maxCallMs };
@@ -70,9 +76,12 @@ export async function investigate(failure: Failure, options: InvestigationOption
 
   limits.progress.note(`repeating ${violation.property}`);
   let isFlaky = false;
-  await repeatRun(original.schedule, adaptOptions(options, violation), (run, replayer) => {
+  // Of a failure that is confirmed, a replay only has to show whether the steps go the same way.
+  const wasConfirmed = isConfirmed(failure);
+  const first = wasConfirmed ? { ...options, patience: 1 } : options;
+  await repeatRun(original.schedule, adaptOptions(first, violation), (run, replayer) => {
     isFlaky ||= findDifference(recordRun(original), recordRun(run)) !== null;
-    countReplay(failure, run);
+    if (!wasConfirmed) countReplay(failure, run);
     return isConfirmed(failure) || (replayer.cost > 5 * maxReplayCost && !isFlaky);
   });
   if (!isConfirmed(failure)) return;
@@ -83,7 +92,7 @@ export async function investigate(failure: Failure, options: InvestigationOption
     const small = await Replayer.use(adaptOptions(hasty, violation, true), (replayer) =>
       shrinkRun(original, replayer, {
         sizes: options.sizes,
-        isFlaky: isFlaky || failure.replays.count > 1,
+        isFlaky: isFlaky || failure.replays.reproduced < failure.replays.count,
         onProgress: (steps) =>
           limits.progress.note(`shrinking ${violation.property}: ${steps} steps`),
       }),
@@ -121,7 +130,7 @@ async function adoptIfRepeatable(
 }
 
 export const hasEnoughReplays = ({ reproduced }: Failure["replays"], { cost }: Replayer): boolean =>
-  reproduced >= 2 && cost > maxReplayCost;
+  reproduced > 0 && cost > maxReplayCost;
 
 /** Repeats a schedule up to ten times, until `isDone` says that a run has shown enough. */
 export function repeatRun(

@@ -18,6 +18,7 @@ import {
   hasEnoughReplays,
   investigate,
   isConfirmed,
+  maySendAhead,
   patience,
   repeatRun,
   type Failure,
@@ -115,6 +116,7 @@ async function repeatSteps(saved: SavedRun, options: SavedRunOptions, trial: Tri
     skip,
     maxRounds: saved.maxRounds,
     patience: patience.full,
+    sendsAhead: saved.recovery !== undefined && !options.onTraffic && maySendAhead(hello),
   };
   const { runs } = trial;
   await repeatRun(

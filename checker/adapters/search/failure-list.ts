@@ -156,7 +156,8 @@ export class FailureList {
     return failure === undefined ? this.#listKnown(identity).length > 0 : isConfirmed(failure);
   }
 
-  #register(run: Run, steps: number): void {
+  /** @param isRepeat - Whether the run is itself a replay that has confirmed its failure. */
+  #register(run: Run, steps: number, isRepeat = false): void {
     const { property, death } = run.violation!;
     if (death !== undefined) this.deaths += 1;
     if (death?.isHang) this.#hasHung = true;
@@ -175,7 +176,7 @@ export class FailureList {
     const similar = this.failures.filter((each) => violationOf(each).property === property);
     if (similar.length >= maxFailuresPerProperty) return;
 
-    const replays = { count: 0, reproduced: 0 };
+    const replays = { count: Number(isRepeat), reproduced: Number(isRepeat) };
     const failure = { run, replays, isShrunk: false, runs: 1, foundAfter: steps };
     this.failures.push(failure);
     this.#uninvestigated.push(failure);
@@ -226,7 +227,7 @@ export class FailureList {
       this.options.limits.progress.note("waiting for a slow recovery");
       const judged = await this.#waitLonger(suspect);
       if (judged.violation === undefined) this.statistics.addRecovery(judged);
-      else this.#register(judged, steps);
+      else this.#register(judged, steps, judged !== suspect && judged.violation.key === key);
     }
     this.#stuck.delete(key);
   }
@@ -234,7 +235,7 @@ export class FailureList {
   /** Returns the suspect itself if every replay recovers quickly, which only an adapter with threads can cause. */
   async #waitLonger(suspect: Run): Promise<Run> {
     let judged = suspect;
-    await repeatRun(suspect.schedule, this.options, (run) => {
+    await repeatRun(suspect.schedule, adaptOptions(this.options, suspect.violation!), (run) => {
       const isSlow = run.steps.length > suspect.steps.length;
       if (run.violation !== undefined || isSlow) judged = run;
       return judged !== suspect;

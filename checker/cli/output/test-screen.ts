@@ -68,7 +68,11 @@ export function formatRun(run: SavedRun): string[] {
   const lines = errorOutput.length > 1 ? excerptLines(errorOutput, reason, maxErrorLines) : [];
   return joinParagraphs([
     formatRunTable(run),
-    formatSections({ Options: setup.note === undefined ? [] : [setup.note], Output: lines }),
+    [
+      ...formatSections({ Options: setup.note === undefined ? [] : [setup.note] }),
+      // The frames of a stack are paths, which must not be wrapped.
+      ...lines.map((line, i) => formatPath(i === 0 ? "Output" : "", line)),
+    ],
   ]);
 }
 
