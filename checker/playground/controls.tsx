@@ -12,9 +12,9 @@ import { savedTraceName } from "#traces/render/replay-command.ts";
 import { getTip, type Branch } from "./branch.ts";
 import { Help, useMoveKeys, withKey } from "./keys.tsx";
 import { CommonMoves, OccasionalMoves } from "./member-menu.tsx";
-import { choosePreVoteMove, describeFailure, listNextSteps } from "./moves.ts";
+import { choosePreVoteMove, describeMoveFailure, listNextSteps } from "./moves.ts";
 import { saveBranch } from "./record.ts";
-import { copyLink, savePage, saveTrace } from "./save.ts";
+import { copyLink, downloadPage, downloadTrace } from "./save.ts";
 import type { Session } from "./session.ts";
 
 interface SessionProps {
@@ -110,8 +110,8 @@ function SaveButtons({ session }: SessionProps) {
   const { step } = session.playback;
   async function saveAsTrace(): Promise<string> {
     const untouched = session.getUntouchedTrace();
-    if (untouched !== null) return saveTrace(untouched, savedTraceName, session.moduleFiles);
-    return saveTrace(
+    if (untouched !== null) return downloadTrace(untouched, savedTraceName, session.moduleFiles);
+    return downloadTrace(
       await saveBranch(session.getPlayedBranch()),
       "what-if.trace.json",
       session.moduleFiles,
@@ -119,12 +119,12 @@ function SaveButtons({ session }: SessionProps) {
   }
   function run(save: () => Promise<string> | string): void {
     session.saveLink();
-    void Promise.resolve(save()).catch(describeFailure).then(session.say);
+    void Promise.resolve(save()).catch(describeMoveFailure).then(session.say);
   }
   return (
     <>
       <button onClick={() => run(() => copyLink(step))}>Copy link</button>
-      <button onClick={() => run(() => savePage(step))}>Save page</button>
+      <button onClick={() => run(() => downloadPage(step))}>Save page</button>
       <button onClick={() => run(saveAsTrace)}>Save trace</button>
     </>
   );
@@ -193,7 +193,7 @@ export function useMemberMenus(session: Session, branch: Branch | null) {
     const isUnderlined = props.hasKeys && keyTarget.isChosenByReader;
     return (
       <div key={name} class={isUnderlined ? "chosen" : ""} onClickCapture={closeMenu}>
-        {steps === null && <Prose text={describeFailure(error)} />}
+        {steps === null && <Prose text={describeMoveFailure(error)} />}
         <CommonMoves {...props} marked={marked} onToggleMark={() => setMarked(xor(marked, [id]))} />
         <OccasionalMoves {...props} />
       </div>

@@ -7,7 +7,7 @@ import { answers } from "./answers.ts";
 import { getTip, type Branch } from "./branch.ts";
 import { withKey } from "./keys.tsx";
 import {
-  describeFailure,
+  describeMoveFailure,
   formatLink,
   makeMove,
   runScript,
@@ -80,7 +80,7 @@ function runSteps(steps: NonNullable<PlaygroundStart["steps"]>, start: Position)
       slides.push({ heading: `Step ${i + 1} of ${steps.length}`, texts: [text], position: end });
     }
   } catch (error) {
-    warnings.push(`This variant ends the lesson early. ${describeFailure(error)}`);
+    warnings.push(`This variant ends the lesson early. ${describeMoveFailure(error)}`);
   }
   return { slides, earlierRuns, end, warnings };
 }

@@ -10,7 +10,7 @@ import { prefersReducedMotion } from "#traces/render/html/playback.ts";
 import { cutBranch, openBranch } from "./branch.ts";
 import { runLesson, type Slide } from "./lesson.tsx";
 import { loadPageModule, type EmbeddedModule } from "./modules.ts";
-import { describeFailure, followLink, linkParameter, type Position } from "./moves.ts";
+import { describeMoveFailure, followLink, linkParameter, type Position } from "./moves.ts";
 import { readQuery, writeQuery } from "./save.ts";
 
 /** What is embedded in a page. */
@@ -57,7 +57,7 @@ export function openStart(page: Page): Opening {
   });
   if (branch === null)
     return {
-      start: { index, slides: [], root: null, refusal: describeFailure(error) },
+      start: { index, slides: [], root: null, refusal: describeMoveFailure(error) },
       position: null,
       notice: "",
     };
@@ -78,5 +78,8 @@ function followUrl(root: Position): Omit<Opening, "start"> {
   if (link === null) return { position: root, notice: "" };
   const [error, position] = attempt(() => followLink(root, link));
   if (position !== null) return { position, notice: "" };
-  return { position: root, notice: `The link's branch is not shown. ${describeFailure(error)}` };
+  return {
+    position: root,
+    notice: `The link's branch is not shown. ${describeMoveFailure(error)}`,
+  };
 }

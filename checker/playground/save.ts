@@ -3,16 +3,16 @@
 import type { Trace } from "#traces/format/documents.ts";
 import { withEvents } from "#traces/render/counterexample.ts";
 import { formatStepUrlHash } from "#traces/render/html/page-helpers.tsx";
-import { formatReplayCommand, type ModuleFiles } from "#traces/render/replay-command.ts";
+import { formatTraceReplayCommand, type ModuleFiles } from "#traces/render/replay-command.ts";
 
 function download(name: string, text: string): void {
   const href = URL.createObjectURL(new Blob([text]));
   Object.assign(document.createElement("a"), { href, download: name }).click();
 }
 
-export function saveTrace(trace: Trace, name: string, modules?: ModuleFiles): string {
+export function downloadTrace(trace: Trace, name: string, modules?: ModuleFiles): string {
   download(name, JSON.stringify(withEvents(trace)));
-  return `To verify it: ${formatReplayCommand(trace, name, modules)}`;
+  return `To verify it: ${formatTraceReplayCommand(trace, name, modules)}`;
 }
 
 export async function copyLink(step: number): Promise<string> {
@@ -27,7 +27,7 @@ export async function copyLink(step: number): Promise<string> {
     : "The link is copied.";
 }
 
-/** Returns the query that was saved in this page, if it is a copy that {@link savePage} made. */
+/** Returns the query that was saved in this page, if it is a copy that {@link downloadPage} made. */
 export const readSavedQuery = (): string | undefined => document.documentElement.dataset["query"];
 
 /** The start and the moves are in the URL's query, so that the page's links to its steps keep them. */
@@ -56,7 +56,7 @@ export function restoreSavedStep(): void {
 }
 
 /** Saves a copy of this page, which makes the same moves when it is opened, and shows the same step. */
-export function savePage(step: number): string {
+export function downloadPage(step: number): string {
   const copy = document.documentElement.cloneNode(true) as HTMLElement;
   copy.dataset["query"] = readQuery().toString();
   copy.dataset["step"] = String(step);

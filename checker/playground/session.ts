@@ -18,14 +18,14 @@ import type { ModuleFiles } from "#traces/render/replay-command.ts";
 import { cutBranch, type Branch } from "./branch.ts";
 import { locateInLesson, type LessonPlace } from "./lesson.tsx";
 import {
-  describeFailure,
+  describeMoveFailure,
   findEndOfMove,
   formatLink,
   linkParameter,
   makeMove,
   moveAtEnd,
   stopAfter,
-  type Move,
+  type PlaygroundMove,
   type Position,
 } from "./moves.ts";
 import {
@@ -81,8 +81,8 @@ export class Session {
     this.place = state.position && locateInLesson(state.start.slides, state.position);
   }
 
-  /** Makes a move at the step that is shown. `Move` lists the possible arguments. */
-  move(kind: Move["kind"], argument: string | number = ""): void {
+  /** Makes a move at the step that is shown. `PlaygroundMove` lists the possible arguments. */
+  move(kind: PlaygroundMove["kind"], argument: string | number = ""): void {
     const move = { after: this.countKeptSteps(), kind, argument: String(argument) };
     this.#tryMove(() => makeMove(this.#dropUnplayedSteps(), move));
   }
@@ -232,7 +232,7 @@ export class Session {
   #tryMove(make: () => Position): void {
     const [error, position] = attempt(make);
     if (position === null) {
-      this.say(describeFailure(error));
+      this.say(describeMoveFailure(error));
       return;
     }
     this.#remember();

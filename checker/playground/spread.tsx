@@ -7,7 +7,7 @@ import { Prose } from "#traces/render/html/page-helpers.tsx";
 import { TailPlot, type Curve } from "#traces/render/html/tail-plot.tsx";
 import { formatDuration } from "#traces/util/format.ts";
 import { extendBranch, getTip, listViolations, type Branch } from "./branch.ts";
-import { choosePreVoteMove, describeFailure, moveAtEnd, type Position } from "./moves.ts";
+import { choosePreVoteMove, describeMoveFailure, moveAtEnd, type Position } from "./moves.ts";
 import { followedTimeouts, horizonTimeouts, quorumTimeouts, runUntilStable } from "./runs.ts";
 
 const runCount = 100;
@@ -99,7 +99,9 @@ function useSamples(start: Position, onDone: (own: Sample) => void) {
         setResult({ samples, status });
         onDone(samples[0]);
       })
-      .catch((error: unknown) => setResult((old) => ({ ...old, status: describeFailure(error) })));
+      .catch((error: unknown) =>
+        setResult((old) => ({ ...old, status: describeMoveFailure(error) })),
+      );
     return () => void (isCurrent = false);
   }, [start]);
   return result;

@@ -8,7 +8,7 @@ import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 
 import { findOpeningStep } from "#traces/render/trace-viewer.tsx";
 import { usePlayback } from "#traces/render/html/playback.ts";
-import { describeFailure, moveAtEnd, type Position } from "./moves.ts";
+import { describeMoveFailure, moveAtEnd, type Position } from "./moves.ts";
 import { openStart, opensRunning, type Page } from "./open-start.ts";
 import { presentPosition, type View } from "./present.ts";
 import { Session, type SessionState, type UpdateState } from "./session.ts";
@@ -67,7 +67,7 @@ function useCurrentUrl(session: Session): void {
 function computeAhead(position: Position, update: UpdateState): boolean {
   const seed = Math.floor(Math.random() * 1e6);
   const [error, next] = attempt(() => moveAtEnd(position, "play", seed));
-  if (next === null) update({ notice: `Paused. ${describeFailure(error)}` });
+  if (next === null) update({ notice: `Paused. ${describeMoveFailure(error)}` });
   else update({ position: next });
   return next !== null;
 }

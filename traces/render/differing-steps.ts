@@ -26,7 +26,7 @@ export function selectMainDifferences({ differs = [], differences = [] }: TraceS
 }
 
 /** Returns a clause for each main difference. Fields with the same values share one. */
-export function describeDifferences(step: TraceStep): string[] {
+export function describeDeparturesFromBase(step: TraceStep): string[] {
   const differences = selectMainDifferences(step);
   // Older traces have only the names of the fields.
   if (differences.length === 0)
@@ -43,7 +43,11 @@ export function describeDifferences(step: TraceStep): string[] {
 }
 
 /** Describes what a step may have depended on, beyond what its sentence tells. The text may be empty. */
-export function describeCircumstances({ member, before, traceStep }: TraceTimelineStep): string {
+export function describeStepCircumstances({
+  member,
+  before,
+  traceStep,
+}: TraceTimelineStep): string {
   const state = before.get(member)!;
   const message = receivedMessageOf(traceStep);
   const facts: string[] = [];
@@ -90,7 +94,7 @@ export function tabulateDifferences(step: TraceTimelineStep): StepDifferences | 
   const groups = Map.groupBy(all, ({ value, base }) => `${value}\n${base}`);
   return {
     key: `${differs.join()} ${step.events[0]!.kind}`,
-    circumstances: describeCircumstances(step),
+    circumstances: describeStepCircumstances(step),
     values: [...groups.values()].map((group) => ({
       fields: group.map(({ field }) => wordField(field)).join(", "),
       value: spellOutValue(group[0]!.value),

@@ -19,7 +19,11 @@ export function listModuleHashes(trace: Trace): string[] {
 }
 
 /** Returns a command such as "npx quorate replay a.json --variant b.mjs". MODULE stands for an unknown file. */
-export function formatReplayCommand(trace: Trace, path: string, files: ModuleFiles = {}): string {
+export function formatTraceReplayCommand(
+  trace: Trace,
+  path: string,
+  files: ModuleFiles = {},
+): string {
   const { claim } = trace;
   const modules = listModuleHashes(trace).map((hash) => files[hash] ?? "MODULE");
 

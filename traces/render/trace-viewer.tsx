@@ -7,7 +7,7 @@ import { ExecutionView, type ExecutionViewProps } from "./html/execution-viewer.
 import { escapeInvisibleCharacters } from "./html/page-data.ts";
 import { CommandBlock } from "./html/page-helpers.tsx";
 import { usePlayback } from "./html/playback.ts";
-import { formatReplayCommand, savedTraceName } from "./replay-command.ts";
+import { formatTraceReplayCommand, savedTraceName } from "./replay-command.ts";
 import { summarizeStepRanges } from "./summarize.ts";
 import type { GroupedTimeline } from "./timeline.ts";
 import { buildPageHeaderData, getTraceTimeline, type TracePageData } from "./trace-page.ts";
@@ -93,7 +93,11 @@ export function renderTraceSummary(
         <h3>Replay</h3>
         {jsonPath === undefined && <p>Press “Save trace” under “More”, and then run:</p>}
         <CommandBlock
-          command={formatReplayCommand(trace, jsonPath ?? savedTraceName, options?.moduleFiles)}
+          command={formatTraceReplayCommand(
+            trace,
+            jsonPath ?? savedTraceName,
+            options?.moduleFiles,
+          )}
         />
       </div>
     </>

@@ -1,6 +1,6 @@
 /** Turns a run into plain data. */
 
-import { groupBy, isEqual, omitBy, pick, sortBy } from "es-toolkit";
+import { clamp, groupBy, isEqual, omitBy, pick, sortBy } from "es-toolkit";
 
 import type { MemberState } from "#checker/adapters/run/member-state.ts";
 import type { Message } from "#checker/adapters/run/network.ts";
@@ -11,6 +11,8 @@ import type { Outcome, RunRecord, SavedRecovery, SavedState, SavedStep } from ".
 
 /** A cluster that is stuck takes thousands of steps, which soon repeat. */
 const maxRecoverySteps = { stuck: 300, finished: 3000 };
+/** A library with long timeouts spends its first hundreds of steps on ticks, so these are kept too. */
+const minRecoveryDeliveries = 100;
 
 export function recordRun(run: Run): RunRecord {
   const { setup, steps, recovery } = run.schedule;
@@ -91,7 +93,10 @@ function recordRecovery(
   recordSteps: (part: readonly Step[]) => SavedStep[],
 ): SavedRecovery {
   const steps = run.steps.slice(start);
-  const kept = maxRecoverySteps[run.violation!.isStuck ? "stuck" : "finished"];
+  const deliveries = steps.flatMap(({ op }, i) => (op === "deliver" ? i + 1 : []));
+  const needed = deliveries.slice(0, minRecoveryDeliveries).at(-1) ?? 0;
+  const { stuck, finished } = maxRecoverySteps;
+  const kept = run.violation!.isStuck ? clamp(needed, stuck, finished) : finished;
   return {
     ...plan,
     steps: recordSteps(steps.slice(0, kept)),

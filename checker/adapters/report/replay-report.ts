@@ -9,6 +9,7 @@ import type { Difference } from "#checker/adapters/failures/differences.ts";
 import { combineAnswers, decide } from "#checker/answer/decide.ts";
 import { formatCountWithNoun, formatWithThousandsSeparators } from "#traces/util/format.ts";
 import { identifyAdapter, toSavedRun } from "./documents.ts";
+import { findEventNumber } from "./run-table.ts";
 import type { ReplayedRun, ReplayReport } from "./schema.ts";
 import { describeFailure } from "./wording.ts";
 
@@ -93,15 +94,24 @@ function describeFinding(saved: SavedRun, trial: Trial): string {
   }
 }
 
-const describeDifference = ({ step, text }: Difference, { steps }: SavedRun): string =>
-  `${step === 0 ? "at the start" : `in step ${step} of ${steps.length}`}, ${text}`;
+/** @param hasTable - Whether the screen has a table, whose rows are events of several steps. */
+function describeDifference({ step, text }: Difference, saved: SavedRun, hasTable = false): string {
+  if (step === 0) return `at the start, ${text}`;
+  const event = hasTable
+    ? ` (event ${findEventNumber(saved, saved.steps[step - 1]!.id)} of the saved run)`
+    : "";
+  return `in step ${step} of ${saved.steps.length}${event}, ${text}`;
+}
 
 function listDifferences(saved: SavedRun, trial: Trial): string[] {
   const { hello, runs, difference, finding } = trial;
   const { network = "any" } = saved.hello;
   const { note } = saved.setup;
   const failed = findFailingRun(trial);
-  const place = difference && finding.kind !== "strayed" && describeDifference(difference, saved);
+  const place =
+    difference &&
+    finding.kind !== "strayed" &&
+    describeDifference(difference, saved, failed !== undefined);
   return compact([
     failed && failed.property !== saved.property && `It then violated ${saved.property}.`,
     hello &&

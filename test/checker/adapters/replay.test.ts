@@ -52,6 +52,7 @@ slowTest("a replay on a mended library passes, and says what differs", async () 
 test("a bug is found near the saved steps although its messages have been renamed", async () => {
   const { code, out } = await replay([twoLeaders], toyCommand("forgets-vote", "renamed"));
   expect(out).toMatch(/^FAIL ElectionSafety: .* This is a run near the saved one/);
+  expect(out).toContain("In step 1 of 7 (event 1 of the saved run), member 2 sends RaftVote");
   expect(code).toBe(1);
 });
 

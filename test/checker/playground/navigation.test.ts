@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 
 import type { Branch } from "#checker/playground/branch.ts";
 import type { Slide } from "#checker/playground/lesson.tsx";
-import type { Move, Position } from "#checker/playground/moves.ts";
+import type { PlaygroundMove, Position } from "#checker/playground/moves.ts";
 import {
   countStepsBeforeMove,
   findNextSlide,
@@ -16,7 +16,7 @@ const buildBranch = (length: number) => ({ steps: { length } }) as Branch;
 /** Adds a move that takes ten steps. */
 const addMove = (
   previous: Position,
-  kind: Move["kind"],
+  kind: PlaygroundMove["kind"],
   after = previous.branch.steps.length,
 ): Position => ({
   branch: buildBranch(after + 10),

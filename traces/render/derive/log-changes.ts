@@ -11,9 +11,9 @@ import { isEqual } from "es-toolkit";
 
 import { findTerm } from "#traces/render/member-state.ts";
 import type { TimelineEvent } from "#traces/render/timeline.ts";
-import type { Transition } from "./transition.ts";
+import type { TracedTransition } from "./transition.ts";
 
-export function deriveLogChanges(transition: Transition): TimelineEvent[] {
+export function deriveLogChanges(transition: TracedTransition): TimelineEvent[] {
   const { member, action, before, after } = transition;
   if (isEqual(before.log, after.log)) return [];
   // A compaction has already been told, as the input of its step.
@@ -33,7 +33,7 @@ export function deriveLogChanges(transition: Transition): TimelineEvent[] {
   return events;
 }
 
-function deriveLostEntries(transition: Transition): TimelineEvent[] {
+function deriveLostEntries(transition: TracedTransition): TimelineEvent[] {
   const { member, before, after } = transition;
   const first = findFirstLostEntry(transition);
   if (first === undefined) return [];
@@ -45,7 +45,7 @@ function deriveLostEntries(transition: Transition): TimelineEvent[] {
 }
 
 /** Returns the lowest index at which the new log lacks an entry of the old one, or has another. */
-function findFirstLostEntry({ before, after }: Transition): number | undefined {
+function findFirstLostEntry({ before, after }: TracedTransition): number | undefined {
   function isLost(index: number): boolean {
     if (index > before.index || index <= after.log.base.last) return false;
     if (index > after.index) return true;

@@ -12,11 +12,11 @@ import { isCandidateLogStale } from "#traces/format/raft-lines.ts";
 import { findTerm } from "#traces/render/member-state.ts";
 import { isVoteRequest, isVoteResponse } from "#traces/render/messages.ts";
 import type { TimelineEvent } from "#traces/render/timeline.ts";
-import type { Transition } from "./transition.ts";
+import type { TracedTransition } from "./transition.ts";
 
 /** @param electionTick - The member's election timeout, which is also the length of its lease. */
 export function deriveResponse(
-  transition: Transition,
+  transition: TracedTransition,
   electionTick: number,
   hasModule: boolean,
 ): TimelineEvent[] {
@@ -28,7 +28,7 @@ export function deriveResponse(
 
 /** For a message other than a vote request, only a refusal is worth telling. */
 function deriveRefusal(
-  { member, before, sent, differs }: Transition,
+  { member, before, sent, differs }: TracedTransition,
   { type, from, term = 0, logTerm = 0, index = 0 }: TraceMessage,
 ): TimelineEvent[] {
   const replies = sent.filter(({ to }) => to === from);
@@ -44,7 +44,7 @@ function deriveRefusal(
 }
 
 function deriveVote(
-  transition: Transition,
+  transition: TracedTransition,
   request: TraceMessage,
   electionTick: number,
   knowsReason: boolean,
@@ -83,14 +83,17 @@ function deriveVote(
 }
 
 /** etcd's rules log each vote that they refuse. A module that refuses one without them logs no such line. */
-function isRefusedByBase({ differs = [], logLines }: Transition, hasModule: boolean): boolean {
+function isRefusedByBase(
+  { differs = [], logLines }: TracedTransition,
+  hasModule: boolean,
+): boolean {
   if (differs.includes("sent")) return false;
   return !hasModule || logLines.some((line) => / (rejected|ignored) (a )?Msg/.test(line));
 }
 
 /** Finds what rules out a vote, apart from the logs. */
 function findRejectionReason(
-  { before }: Transition,
+  { before }: TracedTransition,
   { from, term = 0 }: TraceMessage,
 ): VoteRejectionReason {
   // In a higher term, the member has neither a vote nor a leader.

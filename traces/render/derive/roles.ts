@@ -13,7 +13,7 @@ import { isLeaderMessageType } from "#traces/format/election-events.ts";
 import type { TraceMessage } from "#traces/format/model-schema.ts";
 import { isVoteRequest, isVoteResponse } from "#traces/render/messages.ts";
 import type { TimelineEvent } from "#traces/render/timeline.ts";
-import type { Transition } from "./transition.ts";
+import type { TracedTransition } from "./transition.ts";
 
 /** The term of a vote. A pre-vote has none here, because etcd also counts one from an earlier round. */
 type Ballot = number | "preVote";
@@ -33,7 +33,7 @@ export class ElectionRecord {
     }
   }
 
-  add({ member, before, after, message }: Transition): void {
+  add({ member, before, after, message }: TracedTransition): void {
     if (after.role === "leader") this.#wins.add(keyOfCampaign(member, after.term));
     if (message?.type === "MsgTimeoutNow" && after.term > before.term && after.role !== "follower")
       this.#transferCampaigns.add(keyOfCampaign(member, after.term));
@@ -61,7 +61,10 @@ const keyOfGrant = (voter: string, candidate: string, ballot: Ballot): string =>
   `${voter}\n${candidate}\n${ballot}`;
 
 /** Derives that a leader or a candidate gives up. A crash or a restart has its own event. */
-export function deriveStepDown(transition: Transition, record: ElectionRecord): TimelineEvent[] {
+export function deriveStepDown(
+  transition: TracedTransition,
+  record: ElectionRecord,
+): TimelineEvent[] {
   const { member, action, before, after, message, differs = [] } = transition;
   const { role, term } = before;
   if (!before.up || !after.up || role === after.role) return [];
@@ -83,7 +86,7 @@ export function deriveStepDown(transition: Transition, record: ElectionRecord): 
  * term at the leader's request, and the leader must hear of it from that member or from a follower's reply.
  */
 function findSuccessor(
-  { before, after }: Transition,
+  { before, after }: TracedTransition,
   message: TraceMessage,
   record: ElectionRecord,
 ): string | null {
@@ -93,7 +96,7 @@ function findSuccessor(
 }
 
 /** Derives that a leader no longer waits for the member that it has chosen to succeed it. */
-export function deriveAbandonedTransfer(transition: Transition): TimelineEvent[] {
+export function deriveAbandonedTransfer(transition: TracedTransition): TimelineEvent[] {
   const { member, action, before, after, differs = [] } = transition;
   const to = before.leadTransferee;
   const staysLeader = after.up && after.role === "leader" && after.term === before.term;
@@ -104,7 +107,10 @@ export function deriveAbandonedTransfer(transition: Transition): TimelineEvent[]
 }
 
 /** Derives that a member requests pre-votes, campaigns or wins. A sole voter does several in one step. */
-export function deriveCampaign(transition: Transition, record: ElectionRecord): TimelineEvent[] {
+export function deriveCampaign(
+  transition: TracedTransition,
+  record: ElectionRecord,
+): TimelineEvent[] {
   const { member, before, after, sent } = transition;
   const { term } = after;
   const sends = (type: TraceMessage["type"]) => sent.some((request) => request.type === type);
@@ -122,10 +128,10 @@ export function deriveCampaign(transition: Transition, record: ElectionRecord): 
   return events;
 }
 
-const winsAtOnce = ({ before, after }: Transition): boolean =>
+const winsAtOnce = ({ before, after }: TracedTransition): boolean =>
   after.role === "leader" && after.term > before.term;
 
-function createCampaignEvent(transition: Transition, record: ElectionRecord): TimelineEvent {
+function createCampaignEvent(transition: TracedTransition, record: ElectionRecord): TimelineEvent {
   const { member, before, after, message } = transition;
   const campaign = { kind: "campaign", member, term: after.term } as const;
   if (before.role === "preCandidate" && message?.type === "MsgPreVoteResp")
@@ -138,7 +144,7 @@ function createCampaignEvent(transition: Transition, record: ElectionRecord): Ti
 }
 
 /** Lists the other members that have elected a new leader, or returns null if it had no vote at all. */
-function listElectors(transition: Transition, record: ElectionRecord): string[] | null {
+function listElectors(transition: TracedTransition, record: ElectionRecord): string[] | null {
   const { member, before, after, message } = transition;
   const countsVotes = before.role === "candidate" || message?.type === "MsgVoteResp";
   if (countsVotes && !winsAtOnce(transition)) return listSupporters(transition, after.term, record);
@@ -147,7 +153,7 @@ function listElectors(transition: Transition, record: ElectionRecord): string[] 
 
 /** Lists the other members that a candidate has counted, and that have really granted this ballot. */
 function listSupporters(
-  { member, before, message }: Transition,
+  { member, before, message }: TracedTransition,
   ballot: Ballot,
   record: ElectionRecord,
 ): string[] {
@@ -158,7 +164,10 @@ function listSupporters(
 }
 
 /** Derives that a follower has a new leader, or none. */
-export function deriveLeader(transition: Transition, record: ElectionRecord): TimelineEvent[] {
+export function deriveLeader(
+  transition: TracedTransition,
+  record: ElectionRecord,
+): TimelineEvent[] {
   const { member, before, after, message } = transition;
   const { lead, term } = after;
   if (!before.up || !after.up || after.role !== "follower") return [];

@@ -10,20 +10,25 @@
 import { chunk, countBy, groupBy, sortBy, uniq } from "es-toolkit";
 
 import type { TraceStep } from "#traces/format/documents.ts";
-import { describeCircumstances, describeDifferences } from "#traces/render/differing-steps.ts";
+import {
+  describeStepCircumstances,
+  describeDeparturesFromBase,
+} from "#traces/render/differing-steps.ts";
 import { receivedMessageOf } from "#traces/render/messages.ts";
 import type { MemberStatesByName } from "#traces/render/timeline.ts";
 import type { TraceTimelineStep } from "#traces/render/trace-timeline.ts";
 import { formatList } from "#traces/util/format.ts";
-import { createRemark, type Row } from "#traces/render/table/layout.ts";
+import { createRemark, type TableRow } from "#traces/render/table/layout.ts";
 import type { TableEvent } from "./table-events.ts";
 
 /** The label of a row that says how the step above it differs from the base. */
 export const differenceLabel = "*";
 
 /** Returns the row of the initial states, and a remark for each member that lacks a link. */
-export function listStartRows(initial: MemberStatesByName): Row[] {
-  const rows: Row[] = [{ kind: "states", label: "0", timeMs: 0, text: "start", after: initial }];
+export function listStartRows(initial: MemberStatesByName): TableRow[] {
+  const rows: TableRow[] = [
+    { kind: "states", label: "0", timeMs: 0, text: "start", after: initial },
+  ];
   for (const [name, { isolated, broken = [] }] of initial) {
     const peers = isolated ? "any member" : broken.map(({ to }) => to).join(", ");
     if (peers !== "") rows.push(createRemark(`${name} cannot reach ${peers}`));
@@ -39,27 +44,27 @@ export interface NumberedEvent extends TableEvent {
 }
 
 /** Returns a row for each event, followed by its differences from the base unless those were told before. */
-export function listEventRows(events: readonly NumberedEvent[]): Row[] {
-  const rows: Row[] = [];
+export function listEventRows(events: readonly NumberedEvent[]): TableRow[] {
+  const rows: TableRow[] = [];
   const told = new Set<string>();
   for (const event of events) {
     const { first, text } = event;
     rows.push(createEventRow(event));
     if (first.traceStep.differs === undefined) continue;
 
-    const differences = describeDifferences(first.traceStep).join("; ");
+    const differences = describeDeparturesFromBase(first.traceStep).join("; ");
     const key = `${text} ${differences}`;
     if (told.has(key)) continue;
     told.add(key);
 
-    const circumstances = describeCircumstances(first);
+    const circumstances = describeStepCircumstances(first);
     if (circumstances !== "") rows.push(createRemark(`  ${circumstances}`));
     rows.push(createRemark(differences, differenceLabel));
   }
   return rows;
 }
 
-const createEventRow = ({ number, first, last, text }: NumberedEvent): Row => ({
+const createEventRow = ({ number, first, last, text }: NumberedEvent): TableRow => ({
   kind: "event",
   label: String(number),
   timeMs: first.traceStep.timeMs,
@@ -72,7 +77,7 @@ const createEventRow = ({ number, first, last, text }: NumberedEvent): Row => ({
 export function summarizeLosses(
   steps: readonly TraceTimelineStep[],
   events: readonly NumberedEvent[],
-): Row[] {
+): TableRow[] {
   const losses = steps.flatMap(({ index, events: [input] }) =>
     input?.kind === "routineLoss" ? { ...input.message, step: index } : [],
   );
@@ -90,7 +95,7 @@ export function summarizeLosses(
 const maxTypesPerRemark = 4;
 
 /** Returns remarks on the messages that were sent but never arrived, those of the rarest types first. */
-export function listUndelivered(steps: readonly TraceStep[]): Row[] {
+export function listUndelivered(steps: readonly TraceStep[]): TableRow[] {
   const sent = steps.flatMap((step) => step.sent);
   const deliveredIds = new Set(steps.map((step) => receivedMessageOf(step)?.id));
   const sentPerType = countBy(sent, ({ type }) => type);

@@ -23,7 +23,7 @@ export interface Facet {
   readonly mayLoseBeginning?: true;
 }
 
-export type Row = {
+export type TableRow = {
   /** What the column "#" shows: the number of an event, or a mark. */
   readonly label: string;
   readonly text: string;
@@ -40,7 +40,11 @@ export type Row = {
     }
 );
 
-export const createRemark = (text: string, label = ""): Row => ({ kind: "remark", label, text });
+export const createRemark = (text: string, label = ""): TableRow => ({
+  kind: "remark",
+  label,
+  text,
+});
 
 interface TableShape {
   /** The members, one for each column of cells. */
@@ -73,7 +77,7 @@ export function computeMaxCellWidth(memberCount: number): number {
   return Math.max(minCellWidth, Math.floor(room / memberCount) - gap.length);
 }
 
-export function layOutTable(rows: readonly Row[], shape: TableShape): string[] {
+export function layOutTable(rows: readonly TableRow[], shape: TableShape): string[] {
   const { names, hasTimes } = shape;
   // Long names, such as those of hosts, are numbered and then listed below the table.
   const isNumbered = names.some(({ length }) => length > computeMaxCellWidth(names.length));
@@ -101,11 +105,11 @@ export const layOutLegend = (sentences: readonly string[]): string[] =>
 const formatMargin = (label: string, time: string, hasTimes: boolean): string =>
   label.padStart(labelWidth) + (hasTimes ? time.padStart(" time/s".length) : "");
 
-const formatTime = (row: Row): string =>
+const formatTime = (row: TableRow): string =>
   row.kind === "remark" || row.timeMs === null ? "" : (row.timeMs / 1000).toFixed(1);
 
 /** Returns a line for each facet that the row changes. */
-function formatCell(row: Row, name: string, { names, facets }: TableShape): Cell {
+function formatCell(row: TableRow, name: string, { names, facets }: TableShape): Cell {
   if (row.kind === "remark") return [];
   const before = row.kind === "event" ? row.before.get(name) : undefined;
   const after = row.after.get(name)!;
@@ -158,7 +162,7 @@ function layOutRow(
   });
 }
 
-function wrapWholeText({ kind, text }: Row, widths: Widths): readonly string[] {
+function wrapWholeText({ kind, text }: TableRow, widths: Widths): readonly string[] {
   const width = kind === "remark" ? pageWidth - widths.margin - gap.length : widths.text;
   return wrapText(text, "", "  ", width);
 }

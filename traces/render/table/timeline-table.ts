@@ -2,7 +2,7 @@
 
 import { getStatesAfter, type GroupedTimeline } from "#traces/render/timeline.ts";
 import { formatCountWithNoun } from "#traces/util/format.ts";
-import { createRemark, layOutLegend, layOutTable, type Facet, type Row } from "./layout.ts";
+import { createRemark, layOutLegend, layOutTable, type Facet, type TableRow } from "./layout.ts";
 
 /** A run that could not be shrunk has hundreds of events. */
 const maxRowsAtEachEnd = 30;
@@ -17,7 +17,7 @@ export function formatTimelineTable(
   remarks: readonly string[],
   notes: readonly string[],
 ): string[] {
-  const createStatesRow = (text: string, step: number): Row => ({
+  const createStatesRow = (text: string, step: number): TableRow => ({
     kind: "states",
     label: "",
     text,
@@ -39,9 +39,9 @@ export function formatTimelineTable(
 }
 
 /** Routine ranges get no row, so each event shows what has changed since the event before it. */
-function listRangeRows(timeline: GroupedTimeline): Row[] {
+function listRangeRows(timeline: GroupedTimeline): TableRow[] {
   const { ranges, markers = [], eventNumbers } = timeline;
-  const rows: Row[] = [];
+  const rows: TableRow[] = [];
   let before = timeline.initial;
   for (const { kind, firstStep, lastStep, description: text } of ranges) {
     const ownMarkers = markers.filter(({ step }) => step === firstStep);
@@ -57,7 +57,7 @@ function listRangeRows(timeline: GroupedTimeline): Row[] {
 }
 
 /** Leaves out the middle of a long table, apart from its markers. */
-function abridge(rows: readonly Row[]): readonly Row[] {
+function abridge(rows: readonly TableRow[]): readonly TableRow[] {
   const middle = rows.slice(maxRowsAtEachEnd, -maxRowsAtEachEnd);
   const markers = middle.filter(({ kind }) => kind === "remark");
   const omitted = middle.length - markers.length;

@@ -1,6 +1,6 @@
 /** Words what a member does in one or several of its steps, as in "overwrites entries 3 to 4". */
 
-import { compact, isEqual, range, uniq } from "es-toolkit";
+import { compact, range, uniq } from "es-toolkit";
 
 import type { SavedState } from "#checker/adapters/failures/saved-run.ts";
 import { formatNumberRuns } from "#traces/render/values.ts";
@@ -30,11 +30,7 @@ export function listEffects(steps: readonly PlacedStep[], isBrief: boolean): str
       steps,
       isRestart ? [] : after.applied.filter((write, i) => write !== before.applied[i]),
     ),
-    !isRestart &&
-      before.voters &&
-      after.voters &&
-      !isEqual(before.voters.toSorted(), after.voters.toSorted()) &&
-      `now has the voters ${after.voters.toSorted().join(", ")}`,
+    !isRestart && describeNewVoters(before, after),
     after.stopped && !before.stopped && "shuts down",
   ]);
 }
@@ -49,6 +45,14 @@ function listElectionEffects(member: number, before: SavedState, after: SavedSta
     after.candidate && isNewTerm && `campaigns in term ${term}`,
     vote && vote !== member && (isNewTerm || vote !== before.vote) && `votes for ${vote}`,
   ]);
+}
+
+function describeNewVoters(before: SavedState, after: SavedState): string | null {
+  const [old, current] = [before, after].map(({ voters, outgoing = [] }) => {
+    const joint = outgoing.length > 0 ? ` jointly with ${outgoing.toSorted().join(", ")}` : "";
+    return voters && voters.toSorted().join(", ") + joint;
+  });
+  return old && current && old !== current ? `now has the voters ${current}` : null;
 }
 
 function listLogEffects(before: SavedState, after: SavedState, isBrief: boolean): string[] {
