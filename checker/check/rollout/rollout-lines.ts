@@ -90,7 +90,7 @@ function describeData(results: Results): Paragraph[] {
     const claim = ofWrites.length > 0 ? "No committed write was lost" : "No violation was found";
     const counted = uniqBy(ofWrites.length > 0 ? ofWrites : searched, ({ search }) => search.id);
     const steps = formatWithThousandsSeparators(sumBy(counted, ({ states = 0 }) => states));
-    return `${claim} in ${steps} random steps with faults and ${formatSizes(counted)}, apart from any that would trigger a known bug of etcd.`;
+    return `${claim} in ${steps} random steps with faults and ${formatSizes(counted)}, apart from steps that would trigger a known bug of etcd.`;
   });
   return [[sentence, "Formats of data are not checked."]];
 }

@@ -125,7 +125,9 @@ test("reads on after a hole, and after a name in Latin-1", async () => {
 });
 
 test("a log that is no text may hide something, even if every member has another", async () => {
-  const logs = ["a1", "b2", "c3"].map((id) => [`${id}.log`, `${id} became follower at term 7\n`]);
+  const logs = ["a1", "b2", "c3"].map(
+    (id) => [`${id}.log`, `${id} became follower at term 7\n`] as const,
+  );
   const files = {
     ...Object.fromEntries(logs),
     "old.txt": toUtf16(twoLines),
