@@ -13,6 +13,8 @@
  * states, and withdraws any that does not show what it claims.
  */
 
+import { difference } from "es-toolkit";
+
 import { invariantSearch } from "./exhaustive/invariants/invariant-search.ts";
 import { progressSearch } from "./exhaustive/progress/progress-search.ts";
 import { userLivenessSearch } from "./exhaustive/progress/user-liveness.ts";
@@ -20,7 +22,7 @@ import { Limits } from "./explore/limits.ts";
 import { drawConclusions, type Conclusion } from "./findings/conclusion.ts";
 import type { Finding } from "./findings/finding.ts";
 import type { Method, MethodRun, Problem } from "./findings/method.ts";
-import { listOpenProperties, listProved } from "./open-properties.ts";
+import { listOpenProperties, listProved, listUndecided } from "./open-properties.ts";
 import { runMethod } from "./run-method.ts";
 
 /** The methods of the core. Each takes the properties of its own kind. */
@@ -71,7 +73,8 @@ export async function checkModel(
   for (const method of methods) {
     const open = listOpenProperties(problem, method, runs);
     for (const properties of Map.groupBy(open, (each) => method.nameGroup?.(each)).values()) {
-      const part = { ...problem, properties, proved: listProved(problem, runs) };
+      const alsoOpen = difference(listUndecided(problem, runs), properties);
+      const part = { ...problem, properties, proved: listProved(problem, runs), alsoOpen };
       const run = await runMethod(method, part, limits, record);
       record(run);
       if (isOver) return conclude();

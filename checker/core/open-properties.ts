@@ -58,6 +58,10 @@ function canSayMore(method: Method, property: Property, earlier: readonly Method
   return last.method !== method.name || last.stopReason !== null;
 }
 
+/** Lists the asked properties that no run has decided. */
+export const listUndecided = ({ properties }: Problem, runs: readonly MethodRun[]): Property[] =>
+  properties.filter((each) => (findBest(each, runs)?.verdict ?? "undecided") === "undecided");
+
 /** Lists the properties that hold by a proof. */
 export function listProved({ properties }: Problem, runs: readonly MethodRun[]): Property[] {
   return withPremises(properties).filter((property) => {

@@ -83,7 +83,13 @@ export function joinVariants(
   const base = ends.old.steps.base || ends.new.steps.base ? joinSteps(ends, "base") : null;
 
   const constants = joinConstants(modules.flatMap((module) => module.constants ?? []));
-  const branches = createCheckedVariantTransitions({ file: name, step: checked, constants });
+  const needsNoAudit = modules.every(({ steps }) => steps === undefined);
+  const branches = createCheckedVariantTransitions({
+    file: name,
+    step: checked,
+    constants,
+    needsNoAudit,
+  });
   const { restart } = createModuleStart({ extends: name, own }, branches);
   // Every member begins old, so the new variant's `init` never runs.
   const prepare: ModuleStart["prepare"] = (described, rules) => {

@@ -4,7 +4,7 @@
  * with term normalization.
  */
 
-import { createHash } from "node:crypto";
+import { hash } from "node:crypto";
 
 import { runWithoutClocksOrRandomness } from "#checker/core/properties/user-code/purity.ts";
 import type { ModuleCoverage } from "#checker/core/variant-steps/loaded-module.ts";
@@ -62,6 +62,8 @@ function admitCache(emptyCache: () => void): void {
 interface AuditedSteps extends AuditedModule {
   /** A faster form of `step`, whose results may be malformed. */
   readonly unvalidated?: ConcreteTimeoutStepFunction;
+  /** Whether all of its steps are built-in ones, as in the rollout of one release over another. */
+  readonly needsNoAudit?: boolean;
 }
 
 /**
@@ -98,8 +100,6 @@ export function createCheckedVariantTransitions(
     if (cache.size >= maxCachedTransitions) emptyCache();
     admitCache(emptyCache);
 
-    // Derive the seed from the transition, so that the audit does not depend on the search order.
-    const seed = createHash("sha256").update(transition).digest().readUInt32BE();
     return runWithoutClocksOrRandomness(() => {
       const [calls, coverage] = recordCoverage(() =>
         callStepForAllTimeouts(module.step, node, input, rules),
@@ -111,6 +111,9 @@ export function createCheckedVariantTransitions(
       }
       const groups = groupStepResultsIgnoringTimeout(calls);
       runWithoutCoverage(() => {
+        if (module.needsNoAudit) return;
+        // Derive the seed from the transition, so that the audit does not depend on the search order.
+        const seed = hash("sha256", transition, "buffer").readUInt32BE();
         for (const group of groups) audit(group[seed % group.length]!, options, seed >>> 8);
       });
       const outcomes = listOutcomes(calls, options.timeouts, groups);

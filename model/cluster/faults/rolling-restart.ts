@@ -86,9 +86,13 @@ export const healthyCondition = "all members have the leader's log and have just
 function isHealthy(members: readonly Member[], { node: leader }: Member): boolean {
   return members.every(({ up, pendingAdvanceTicks, node }) => {
     const follows = up && node.lead === leader.id && node.term === leader.term;
-    const hasLog =
-      lastIndex(node.log) === lastIndex(leader.log) && lastTerm(node.log) === lastTerm(leader.log);
+    if (!follows || node === leader) return follows;
     const hasJustHeard = pendingAdvanceTicks === 0 && node.electionElapsed === 0;
-    return follows && hasLog && (node === leader || hasJustHeard);
+    const { log } = node;
+    return (
+      hasJustHeard &&
+      lastIndex(log) === lastIndex(leader.log) &&
+      lastTerm(log) === lastTerm(leader.log)
+    );
   });
 }

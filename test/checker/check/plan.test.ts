@@ -156,7 +156,7 @@ specify(
   "the timeouts for safety and for progress",
   (options: CheckOptions) =>
     planFor("etcd-3.6", { ...options, properties: ["NoPanic", stable] })
-      .tasks.map(({ setup }) => setup.scenario.electionTick)
+      .tasks.flatMap(({ setup, properties }) => properties.map(() => setup.scenario.electionTick))
       .join(" and "),
   {
     "2 and 3": {
