@@ -16,7 +16,7 @@ import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { skipOnWindows } from "#test/support/windows.ts";
 import { isRunning, searchWithAdapter, soloCommand, testAdapter } from "./toy.ts";
 
-test("a body comes back byte for byte", (context) => {
+test("a body comes back byte for byte", async (context) => {
   const odd = [
     "9007199254740993",
     "1.0",
@@ -30,7 +30,7 @@ test("a body comes back byte for byte", (context) => {
   });
   const command: Command = { op: "deliver", member: 1, seed: 0, arg: 0 };
 
-  fc.assert(
+  await fc.assert(
     fc.property(bodies, fc.constantFrom("body", "b\\u006fdy"), (texts, key) => {
       const messages = texts.map((text, i) =>
         i % 2
