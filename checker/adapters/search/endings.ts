@@ -24,7 +24,7 @@ export async function recoverIfUnusual(nemesis: Nemesis): Promise<boolean> {
   const { run, random, guide } = nemesis;
   const { down, restarted, shape } = pickLastFault(nemesis);
   const earlier = guide.recoveries.get(shape) ?? 0;
-  if (random.drawInteger(2 + earlier * earlier) >= 2) return false;
+  if (random.drawInteger(1 + earlier ** 3) > 0) return false;
 
   guide.recoveries.set(shape, earlier + 1);
   for (const member of restarted) await nemesis.act("restart", member);

@@ -26,7 +26,7 @@ import { drawRequest, relieve, request } from "./requests.ts";
 /** Three voters find most bugs soonest. Some need four or five. */
 const defaultSizes: readonly number[] = [3, 3, 3, 3, 3, 3, 3, 3, 5, 5, 5, 5, 4, 4, 2, 1];
 
-const recoveredPercent = 25;
+const recoveredPercent = 15;
 
 /** These moves are as likely to matter at a follower. */
 const movesForAnyMember: readonly MoveName[] = ["tick", "restart", "stall", "late", "compact"];

@@ -11,8 +11,8 @@ export const removableParts = {
   random: "random runs",
 } as const;
 
-/** An adapter that is not told of a broken connection would be blamed for the lost messages. */
-const removableOps = optionalOps.filter((op) => op !== "disconnect");
+/** A library that is not told of a broken connection or a dead peer would be blamed for what follows. */
+const removableOps = optionalOps.filter((op) => op !== "disconnect" && op !== "suspect");
 
 export type RemovableName = keyof typeof removableParts | OptionalOp;
 export const removableNames = [...Object.keys(removableParts), ...removableOps] as RemovableName[];

@@ -7,6 +7,8 @@ import { isRequest, type ChangeName, type RequestName } from "./profile.ts";
 
 /** The largest burst fills a window of unanswered appends. */
 const writesPerRequest = [1, 1, 1, 1, 1, 1, 2, 2, 2, 4, 4, 10];
+/** One change at a time is safe, so the library must refuse or postpone the others. */
+const changesPerRequest = [1, 1, 1, 2, 2, 2, 2, 2, 2, 12];
 
 export async function request(nemesis: Nemesis, name: RequestName, member: number): Promise<void> {
   const { run, random } = nemesis;
@@ -28,8 +30,7 @@ export async function request(nemesis: Nemesis, name: RequestName, member: numbe
     case "add":
     case "addLearner":
     case "remove":
-      // One change at a time is safe, so the library must refuse or postpone a second one.
-      for (let left = random.pick([1, 2, 2]); left > 0; left -= 1)
+      for (let left = random.pick(changesPerRequest); left > 0; left -= 1)
         await changeMembers(nemesis, name, member);
       return;
     case "timeout":
@@ -52,25 +53,28 @@ export async function relieve(nemesis: Nemesis, member: number): Promise<void> {
   if (run.states[member]!.isStopped) await nemesis.act("restart", member);
 }
 
-/** One of the first voters always stays. A removed member returns only if the adapter lists "rejoin". */
-async function changeMembers(nemesis: Nemesis, op: ChangeName, member: number): Promise<void> {
-  const { run, random, may } = nemesis;
-  const voters = run.votersOf(member);
-  const isFirstVoter = (id: number): boolean => id <= run.setup.voters;
-  const mayJoin = (id: number): boolean =>
-    run.removed.has(id) ? may("rejoin") : !isFirstVoter(id);
-  const staying = run.members.filter((id) => isFirstVoter(id) && !run.removed.has(id));
+/** Lists the voters and learners that a member may be asked to remove. One of the first voters always stays. */
+export function listRemovable({ run }: Nemesis, member: number): number[] {
+  const followers = [...run.votersOf(member), ...(run.states[member]!.learners ?? [])];
+  const staying = run.members.filter((id) => id <= run.setup.voters && !run.removed.has(id));
+  return run.members.filter(
+    (id) => followers.includes(id) && staying.some((other) => other !== id),
+  );
+}
 
-  const { learners = [] } = run.states[member]!;
-  const outsiders = run.members.filter((id) => !voters.includes(id) && mayJoin(id));
-  const possible = {
-    add: outsiders,
-    addLearner: outsiders.filter((id) => !learners.includes(id)),
-    remove: run.members.filter(
-      (id) =>
-        (voters.includes(id) || learners.includes(id)) && staying.some((other) => other !== id),
-    ),
-  }[op];
+/** A removed member returns only if the adapter lists "rejoin". */
+function listAddable({ run, may }: Nemesis, op: ChangeName, member: number): number[] {
+  const learners = op === "addLearner" ? (run.states[member]!.learners ?? []) : [];
+  const present = [...run.votersOf(member), ...learners];
+  const mayJoin = (id: number): boolean =>
+    run.removed.has(id) ? may("rejoin") : id > run.setup.voters;
+  return run.members.filter((id) => !present.includes(id) && mayJoin(id));
+}
+
+async function changeMembers(nemesis: Nemesis, op: ChangeName, member: number): Promise<void> {
+  const { random } = nemesis;
+  const possible =
+    op === "remove" ? listRemovable(nemesis, member) : listAddable(nemesis, op, member);
   if (possible.length === 0) return;
 
   const target = pickTarget(nemesis, possible, member);

@@ -23,6 +23,8 @@ import type { Stage } from "./stage.ts";
 /** One way in which a fault can strike. */
 export interface SweepPoint {
   readonly moment: string;
+  /** The type of the message, the kind of the job, or the command of that step. */
+  readonly input: string;
   readonly fault: SweepFaultName;
   readonly victim: number;
   readonly sequel?: Sequel;
@@ -151,8 +153,11 @@ export class Director {
   }
 
   #listPoints(moment: string, step: ScenarioStep): SweepPoint[] {
+    const input = step.message?.type ?? step.job?.kind ?? step.op;
     return this.#faults.flatMap((fault) =>
-      sweepFaults[fault].listVictims(step, this.stage).map((victim) => ({ moment, fault, victim })),
+      sweepFaults[fault]
+        .listVictims(step, this.stage)
+        .map((victim) => ({ moment, input, fault, victim })),
     );
   }
 

@@ -10,9 +10,9 @@ import { write } from "#checker/adapters/search/chases.ts";
 import { flush } from "#checker/adapters/search/deliveries.ts";
 import { campaign, prepare } from "#checker/adapters/search/elections.ts";
 import { listTasks } from "#checker/adapters/search/endings.ts";
-import { request } from "#checker/adapters/search/requests.ts";
+import { listRemovable, request } from "#checker/adapters/search/requests.ts";
 import { rarely, sometimes } from "#checker/methods/random.ts";
-import { leaderOf, settle, type SweepScenario } from "./scenarios.ts";
+import { settle, type SweepScenario } from "./scenarios.ts";
 import type { Stage } from "./stage.ts";
 
 /** Returns the leader, and then the members that it reaches, or null if there is none. */
@@ -24,10 +24,13 @@ export type Ending = readonly LeaderChoice[];
 export const endings: readonly Ending[] = [
   [],
   [keepLeader],
+  [removeMember],
   [electVictim],
   [electRival],
   [electRival, electVictim],
 ];
+
+const maxDuplicates = 16;
 
 export async function takeEnding(
   stage: Stage,
@@ -35,13 +38,19 @@ export async function takeEnding(
   ending: Ending,
   victim: number,
 ): Promise<void> {
+  const { network } = stage.run;
+  const ofVictim = network.sent.filter(({ from, to }) => from === victim || to === victim);
   for (const [i, chooseLeader] of ending.entries()) {
     const quorum = await chooseLeader(stage, victim);
     if (quorum === null) continue;
     // A rival that is replaced at once leaves entries that were never committed.
-    if (i === ending.length - 1) await serveClients(stage, scenario, quorum);
+    if (i === ending.length - 1) await serveClients(stage, scenario, quorum, victim);
     else if (stage.random.happens(sometimes)) await write(stage, quorum);
   }
+
+  // Duplicates of all that the victim has last sent and got show more than one at a time would.
+  if (network.kind === "any" && stage.may("late") && stage.random.happens(rarely))
+    for (const message of ofVictim.slice(-maxDuplicates)) stage.delay(message);
 
   await stage.reconnect();
   if (stage.may("late")) stage.moveStart = 0;
@@ -49,13 +58,16 @@ export async function takeEnding(
   await flush(stage, stage.members);
   await stage.releaseJobs();
   await flush(stage, stage.members);
+  // Only a restart shows what the victim has stored.
+  if (stage.may("restart") && stage.random.happens(rarely)) await stage.act("restart", victim);
 }
 
-/** Demands a recovery, mostly with the kind of request that the fault has disturbed. */
+/** Demands a recovery, often with the kind of request that the fault has disturbed. */
 export function recoverFromScenario(stage: Stage, { needs }: SweepScenario): Promise<void> {
   const { run, random } = stage;
   const related = needs.flatMap((op) => tasksByOp[op] ?? []).slice(0, 1);
-  const tasks = random.happens(rarely) ? [random.pick(listTasks(stage.may))] : related;
+  const tasks = random.happens(sometimes) ? related : [];
+  if (random.happens(rarely)) tasks.push(random.pick(listTasks(stage.may)));
   const mayStayDown = run.needsOnlyMajority && run.setup.voters >= 3 && random.happens(rarely);
   const down = mayStayDown ? [1 + random.drawInteger(run.setup.voters)] : [];
   return recover(run, { seed: drawSeed(random), down, tasks });
@@ -71,6 +83,19 @@ const tasksByOp: Partial<Record<SweepScenario["needs"][number], TaskName>> = {
 async function keepLeader(stage: Stage, victim: number): ReturnType<LeaderChoice> {
   const leader = stage.findNewestLeader();
   return leader === undefined ? electRival(stage, victim) : [leader, ...stage.members];
+}
+
+/** Removes the victim, or else the last member, while what concerns it may still be under way. */
+async function removeMember(stage: Stage, victim: number): ReturnType<LeaderChoice> {
+  const quorum = await keepLeader(stage, victim);
+  if (quorum === null || !stage.may("remove")) return quorum;
+
+  const leader = quorum[0]!;
+  const followers = listRemovable(stage, leader).filter((id) => id !== leader);
+  if (followers.length === 0) return quorum;
+  await stage.act("remove", leader, followers.includes(victim) ? victim : followers.at(-1));
+  await settle(stage);
+  return quorum;
 }
 
 /** The victim may have lost something, so those who could tell it so are not asked. */
@@ -110,11 +135,12 @@ async function electAmong(
   return (await campaign(stage, candidate, quorum, attempts)) ? quorum : null;
 }
 
-/** Clients turn to the new leader at once, and then to the old ones. */
+/** Clients turn to the new leader at once, and then to the old ones and the victim. */
 async function serveClients(
   stage: Stage,
   { needs }: SweepScenario,
   quorum: readonly number[],
+  victim: number,
 ): Promise<void> {
   const { run, random } = stage;
   const leader = quorum[0]!;
@@ -125,7 +151,8 @@ async function serveClients(
 
   await write(stage, quorum);
   if (random.happens(sometimes)) await flush(stage, quorum);
-  if (stage.may("compact") && random.happens(rarely)) await stage.act("compact", leaderOf(stage));
-  for (const old of stage.listLeaders().filter((id) => id !== leader))
-    await stage.act(stage.may("read") ? "read" : "propose", old, run.nextRequest);
+  if (stage.may("compact") && random.happens(sometimes))
+    for (const id of new Set(quorum)) if (random.happens(sometimes)) await stage.act("compact", id);
+  for (const id of new Set([...stage.listLeaders(), victim]))
+    await stage.act(stage.may("read") ? "read" : "propose", id, run.nextRequest);
 }

@@ -31,7 +31,7 @@ const patienceTimeouts = 3;
 /** After a fault, a scenario may never reach its goal. */
 const ticksAfterFault = 2;
 
-export const leaderOf = (stage: Stage): number => stage.findNewestLeader() ?? 1;
+const leaderOf = (stage: Stage): number => stage.findNewestLeader() ?? 1;
 const lastVoterOf = ({ run }: Stage): number => run.setup.voters;
 const spareOf = ({ run }: Stage): number => run.setup.voters + 1;
 
@@ -152,8 +152,9 @@ const rows: Row[] = [
   ["two candidates",               [3, 5],       [],                               [], [contest]],
   ["a new leader",                 [2, 3],       [],                               calm, [elect(2)]],
   ["an election after an outage",  [1, 3],       ["restart"],                      [...calm, restartAll], [elect(1)]],
-  ["a write",                      [1, 2, 3, 5], [],                               calm, [commit]],
-  ["two writes",                   [1, 3],       [],                               calm, [propose, commit]],
+  ["a write",                      [1, 2, 3],    [],                               calm, [commit]],
+  ["a write by a bare majority",   [3],          [],                               calm, [without(3, commit)]],
+  ["two writes",                   [1, 2],       [],                               calm, [propose, commit]],
   ["a read",                       [1, 2, 3],    ["read"],                         calm, [read]],
   ["a transfer",                   [2, 3],       ["transfer"],                     calm, [transfer]],
   ["a snapshot amid writes",       [1, 3],       ["compact"],                      calm, [propose, compact, commit]],
@@ -161,6 +162,7 @@ const rows: Row[] = [
   ["joining",                      [1, 2, 3],    ["add"],                          calm, [join]],
   ["joining by snapshot",          [2],          ["add", "compact"],               [...calm, compact], [join]],
   ["joining as a learner",         [1, 2],       ["addLearner"],                   calm, [joinAsLearner]],
+  ["a learner's first snapshot",   [2],          ["addLearner", "compact"],        [...calm, compact], [joinAsLearner]],
   ["a promotion",                  [1, 2],       ["addLearner", "add"],            hasLearner, [join]],
   ["a promotion by snapshot",      [2],          ["addLearner", "add", "compact"], [...hasLearner, without(spareOf, join, compact)], [catchUp]],
   ["removing a learner",           [1],          ["addLearner", "remove"],         hasLearner, [change("remove", spareOf)]],

@@ -136,8 +136,9 @@ export async function findFirstFailure(
   steps: number,
   without: readonly Ingredient[] = [],
 ) {
-  const origins = new WeakMap<Run, readonly Ingredient[]>();
-  const onRun = (run: Run, ingredients: readonly Ingredient[]) => origins.set(run, ingredients);
+  const origins = new Map<string | undefined, readonly Ingredient[]>();
+  const onRun = ({ violation }: Run, ingredients: readonly Ingredient[]) =>
+    origins.getOrInsert(violation?.key, ingredients);
   let isFound = false;
   const limits = new Limits({ hasEnded: () => isFound });
   try {
@@ -148,7 +149,7 @@ export async function findFirstFailure(
     return {
       foundAfter: failure?.foundAfter ?? null,
       detail: failure?.run.violation!.property ?? "",
-      foundBy: uniq((failure && origins.get(failure.run)) ?? []),
+      foundBy: uniq((failure && origins.get(failure.run.violation!.key)) ?? []),
     };
   } catch (error) {
     if (!(error instanceof UsageError)) throw error;
