@@ -23,15 +23,23 @@ const minLength = 4;
 /** A shorter text is hidden only as a whole word, so that the argument "last" leaves "lastIndex" alone. */
 const minLengthWithinWord = 8;
 
-export function hideArguments(text: string, [, ...args]: readonly string[]): string {
+export function hideArguments(text: string, command: readonly string[]): string {
+  const pattern = patterns.getOrInsertComputed(command, createPattern);
+  return pattern === null ? text : text.replaceAll(pattern, hiddenArgument);
+}
+
+/** Every run has a note to hide them in, and making a pattern searches the PATH. */
+const patterns = new WeakMap<readonly string[], RegExp | null>();
+
+function createPattern([, ...args]: readonly string[]): RegExp | null {
   const secrets = args
     .filter((arg) => !namesFile(arg))
     .flatMap((arg) => [arg, arg.slice(arg.indexOf("=") + 1), ...arg.split(separators)])
     .flatMap((part) => [part, JSON.stringify(part).slice(1, -1)])
     .filter((part) => part.length >= minLength && part !== "true" && part !== "false");
-  if (secrets.length === 0) return text;
+  if (secrets.length === 0) return null;
 
-  const patterns = uniq(secrets)
+  const alternatives = uniq(secrets)
     .sort((a, b) => b.length - a.length)
     .map((secret) => {
       const literal = RegExp.escape(secret);
@@ -39,7 +47,7 @@ export function hideArguments(text: string, [, ...args]: readonly string[]): str
         ? `(?<![a-zA-Z\\d])${literal}(?![a-zA-Z\\d])`
         : literal;
     });
-  return text.replaceAll(new RegExp(patterns.join("|"), "g"), hiddenArgument);
+  return new RegExp(alternatives.join("|"), "g");
 }
 
 /** A stack trace names the script and its interpreter however they were started, and is useless without them. */
