@@ -8,11 +8,13 @@ import { difference } from "es-toolkit";
 import { afterAll, expect, test, vi } from "vitest";
 
 import { isConfirmed } from "#checker/adapters/failures/investigate.ts";
+import { readSavedFiles } from "#checker/adapters/failures/saved-files.ts";
 import type { TestReport } from "#checker/adapters/report/schema.ts";
 import { spawnQuorate } from "#test/support/processes.ts";
+import { repositoryRoot } from "#test/support/repository.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
 import { extendedTest, selectBySuite } from "#test/support/suite.ts";
-import { buildPlantedAdapter } from "#test/tools/adapters/build.ts";
+import { buildEtcdAdapter, buildPlantedAdapter } from "#test/tools/adapters/build.ts";
 import { plantedBugs } from "#test/tools/adapters/planted-bugs.ts";
 import { searchCommand } from "#test/tools/adapters/search.ts";
 
@@ -21,17 +23,38 @@ afterAll(() => {
   vi.unstubAllEnvs();
   rmSync(directory, { recursive: true });
 });
-const planted = buildPlantedAdapter(directory);
+const [adapter, planted] = [buildEtcdAdapter(directory), buildPlantedAdapter(directory)];
 
-test("with its two stale reads mended, the library shows no violation", async (context) => {
+const knownFolder = join(repositoryRoot, "checker/examples/adapters/etcd/known");
+
+test("the released library shows no violation beside its known failures", async (context) => {
   const steps = selectBySuite({ fast: 150_000, slow: 150_000, extended: 1_000_000 });
-  const { failures, statistics } = await searchCommand([planted], {
+  const { failures, statistics } = await searchCommand([adapter], {
     seed: getTestSeed(context),
     steps,
+    known: readSavedFiles([knownFolder]),
   });
   expect(failures.map(({ run }) => run.violation!.message)).toStrictEqual([]);
   expect(Math.min(...Object.values(statistics.exercised))).toBeGreaterThan(10);
   expect(statistics.repeats.differing).toBe(0);
+});
+
+/** The known failures could hide another stale read. */
+extendedTest("with its stale reads mended, the library shows no violation", async (context) => {
+  const options = { seed: getTestSeed(context), steps: 1_000_000 };
+  const { failures } = await searchCommand([planted], options);
+  expect(failures.map(({ run }) => run.violation!.message)).toStrictEqual([]);
+});
+
+test.for([
+  ["sole-voter-reads-early", "b8a3280"],
+  ["removed-leader-reads", "3009105"],
+])("the known failure %s is the bug that %s fixes", async ([name, commit]) => {
+  const replay = (program: string, env: Record<string, string>) =>
+    spawnQuorate(["replay", join(knownFolder, `${name}.json`), "--", program], env).ended;
+  expect(await replay(adapter, {})).toBe(1);
+  expect(await replay(planted, { BUG: `${name}-${commit}` })).toBe(1);
+  expect(await replay(planted, { BUG: "" })).toBe(0);
 });
 
 test("a follower that returns deposes the leader only without PreVote", async (context) => {

@@ -107,7 +107,7 @@ export const plantedBugs: Readonly<Record<string, Edit>> = {
   "active-only-by-appends": ["raft.go", "case pb.MsgHeartbeatResp:\n\t\tpr.RecentActive = true", "case pb.MsgHeartbeatResp: pr.RecentActive = !ON || pr.RecentActive"],
 
   // A server's own mistake
-  "client-forgotten": ["../adapter/member.go", "_ = m.node.Step(c.Body)", "led := m.leads(); $&; if ON && led && !m.leads() { m.clients = nil }"],
+  "client-forgotten": ["../adapter/member.go", "_ = m.node.Step(c.Body)", "led := m.leads(); $&; if ON && led && !m.leads() { m.host.clients = nil }"],
 
   // The stale reads of v3.7.0
   "sole-voter-reads-early-b8a3280": ["raft.go", "r.trk.IsSingleton() {", "(ON || r.committedEntryInCurrentTerm()) && $&"],

@@ -5,10 +5,10 @@
 //		Serve(Adapter[*Request]{
 //			Hello: Hello{ElectionTicks: 8, Network: "once", Ops: []string{"stall", "finish"}},
 //			Tick:  50 * time.Millisecond, // only for a library with goroutines or timers
-//			Reset: func(setup Setup) Cluster[*Request] {
-//				disks := newDisks(setup.Members, setup.Voters)
-//				return Cluster[*Request]{Start: func(host *Host[*Request]) Member[*Request] {
-//					return startServer(host, disks[host.ID])
+//			Prepare: func(setup Setup) Machine[*Request] {
+//				disk := newDisk(setup.Voters)
+//				return Machine[*Request]{Start: func(host *Host[*Request]) Member[*Request] {
+//					return startServer(host, disk)
 //				}}
 //			},
 //		})
@@ -22,6 +22,7 @@ package main
 import (
 	"bufio"
 	"context"
+	cryptorand "crypto/rand"
 	"encoding/json/jsontext"
 	"encoding/json/v2"
 	"errors"
@@ -54,8 +55,11 @@ type Adapter[M any] struct {
 	Tick time.Duration
 	// Options are drawn for each run. A flag such as -pre-vote or -pre-vote=false fixes one.
 	Options []Option
-	// Reset prepares the storage of a new cluster.
-	Reset func(setup Setup) Cluster[M]
+	// RequestTicks, if set, is how long a client waits. Set it only if the library leaves timeouts to its
+	// user, since it would hide that a library forgets a client.
+	RequestTicks int
+	// Prepare is called for each member of a new cluster, and creates its storage.
+	Prepare func(setup Setup) Machine[M]
 }
 
 // Option is a setting of the library, or a way to use it, that is on in one of OneIn runs.
@@ -64,9 +68,9 @@ type Option struct {
 	OneIn int
 }
 
-// Setup describes a new cluster. Its members are numbered from 1, and the first of them are the voters.
+// Setup describes a member of a new cluster. IDs begin at 1, and those up to Voters are the voters.
 type Setup struct {
-	Members, Voters int
+	ID, Members, Voters uint64
 	// On has the names of the options that are on.
 	On map[string]bool
 }
@@ -83,8 +87,8 @@ type Hello struct {
 	Limits        []string `json:"limits,omitzero"`
 }
 
-// Cluster holds, in its Start function, all that outlasts a crash.
-type Cluster[M any] struct {
+// Machine holds, in its Start function, all of a member that outlasts a crash.
+type Machine[M any] struct {
 	// Start builds a member from what its storage has synced. The member's previous start is shut down
 	// only afterwards, so if that can still write, give the new one a copy of the storage.
 	Start func(host *Host[M]) Member[M]
@@ -171,6 +175,7 @@ type Host[M any] struct {
 	answer    answerLine
 	panicText string
 	calls     map[int]chan M // by the position of the request
+	clients   []waitingClient
 	jobs      []pendingJob
 	lastJobID uint64
 	ticks     int
@@ -208,18 +213,19 @@ func (h *Host[M]) Reply(request Command[M], reply Message[M]) {
 	h.post(request.From, reply, request.position)
 }
 
-// Ack tells the client of a write that it is done.
-func (h *Host[M]) Ack(write uint64) { reportEvent(h, &h.answer.Acked, write) }
+// Ack tells the client of a write that it is done. Like the next three methods, it does nothing unless
+// that client waits at this member, so a state machine may call it for every write.
+func (h *Host[M]) Ack(write uint64) { answerClient(h, write, &h.answer.Acked, write) }
 
 // Refuse tells the client of a write that it will never be applied.
-func (h *Host[M]) Refuse(write uint64) { reportEvent(h, &h.answer.Refused, write) }
+func (h *Host[M]) Refuse(write uint64) { answerClient(h, write, &h.answer.Refused, write) }
 
 // GiveUp tells the client of a write or a read that its outcome is unknown.
-func (h *Host[M]) GiveUp(request uint64) { reportEvent(h, &h.answer.Unknown, request) }
+func (h *Host[M]) GiveUp(request uint64) { answerClient(h, request, &h.answer.Unknown, request) }
 
 // AnswerRead tells the client of a read how many writes it has seen.
 func (h *Host[M]) AnswerRead(read uint64, length int) {
-	reportEvent(h, &h.answer.Reads, [2]uint64{read, uint64(length)})
+	answerClient(h, read, &h.answer.Reads, [2]uint64{read, uint64(length)})
 }
 
 // Submit begins a job, and returns at once. The job's effect belongs in end, which must not block.
@@ -248,11 +254,12 @@ func (h *Host[M]) Await(job Job) error {
 // quorate reports too, but takes longer. It needs a Tick.
 func (h *Host[M]) Go(f func()) { go h.catchPanic(f) }
 
-// Seed is that of the current command. Draw the library's timeouts from it, and all else that is random.
+// Seed is that of the current command. Draw the library's timeouts from it, unless it takes them from
+// the clock or from crypto/rand, which the kit seeds.
 var Seed int
 
-// Pick makes a choice that depends only on [Seed].
-func Pick[T any](choices ...T) T { return choices[Seed>>8%len(choices)] }
+// Pick makes a random choice that [Seed] repeats.
+func Pick[T any](choices ...T) T { return choices[seededRandom.IntN(len(choices))] }
 
 // Note formats pairs of a name and a value, as in "term 3, index 7". It leaves out 0 and false.
 func Note(pairs ...any) string {
@@ -282,6 +289,7 @@ func Serve[M any](adapter Adapter[M]) {
 	// quorate starts a process for each core, and the heap of each stays small.
 	runtime.GOMAXPROCS(1)
 	debug.SetGCPercent(400)
+	cryptorand.Reader = seededReader{}
 
 	s := &kitServer[M]{Adapter: adapter, clusters: map[int]*hostedCluster[M]{}, fixedOptions: map[string]bool{}}
 	for _, option := range adapter.Options {
@@ -300,6 +308,20 @@ func Serve[M any](adapter Adapter[M]) {
 }
 
 // An adapter needs nothing below this line.
+
+var (
+	seededSource rand.PCG
+	seededRandom = rand.New(&seededSource)
+)
+
+type seededReader struct{}
+
+func (seededReader) Read(p []byte) (int, error) {
+	for i := range p {
+		p[i] = byte(seededSource.Uint64())
+	}
+	return len(p), nil
+}
 
 type commandLine struct {
 	Op      string `json:"op"`
@@ -337,6 +359,11 @@ type storedMessage[M any] struct {
 
 const noRequest = -1
 
+type waitingClient struct {
+	request uint64
+	since   int // in ticks
+}
+
 type pendingJob struct {
 	ID uint64 `json:"id"`
 	Job
@@ -352,8 +379,9 @@ type kitServer[M any] struct {
 }
 
 type hostedCluster[M any] struct {
-	Cluster[M]
-	hosts    []*Host[M] // by ID
+	*Adapter[M]
+	machines []Machine[M]
+	hosts    []*Host[M] // like machines, from member 1 on
 	messages []storedMessage[M]
 }
 
@@ -387,6 +415,7 @@ func (s *kitServer[M]) respond(line commandLine) (response any) {
 		}
 	}()
 	Seed = line.Seed
+	seededSource.Seed(uint64(Seed), 0)
 
 	switch line.Op {
 	case "hello":
@@ -399,14 +428,14 @@ func (s *kitServer[M]) respond(line commandLine) (response any) {
 		return map[string]string{"note": s.reset(line)}
 	case "restart":
 		cluster := s.clusters[line.Cluster]
-		defer cluster.hosts[line.Member].stop()
+		defer cluster.hosts[line.Member-1].stop()
 		host := &Host[M]{ID: uint64(line.Member), cluster: cluster}
 		if s.Tick > 0 {
 			host.bubble, host.calls = newBubble(s.test, s.Tick), map[int]chan M{}
 		}
-		cluster.hosts[line.Member] = host
+		cluster.hosts[line.Member-1] = host
 	}
-	return s.clusters[line.Cluster].hosts[line.Member].respond(line)
+	return s.clusters[line.Cluster].hosts[line.Member-1].respond(line)
 }
 
 // reset replaces a cluster, and returns the names of its options.
@@ -416,16 +445,20 @@ func (s *kitServer[M]) reset(line commandLine) string {
 		old.close()
 	}
 
-	setup := Setup{Members: line.Member, Voters: int(line.Arg), On: map[string]bool{}}
-	random := rand.New(rand.NewPCG(uint64(line.Seed), 0))
+	setup := Setup{Members: uint64(line.Member), Voters: line.Arg, On: map[string]bool{}}
 	var names []string
 	for _, option := range s.Options {
-		isDrawn := random.IntN(option.OneIn) == 0
+		isDrawn := seededRandom.IntN(option.OneIn) == 0
 		if isOn, isFixed := s.fixedOptions[option.Name]; isOn || isDrawn && !isFixed {
 			setup.On[option.Name], names = true, append(names, option.Name)
 		}
 	}
-	s.clusters[line.Cluster] = &hostedCluster[M]{Cluster: s.Reset(setup), hosts: make([]*Host[M], setup.Members+1)}
+
+	cluster := &hostedCluster[M]{Adapter: &s.Adapter, hosts: make([]*Host[M], setup.Members)}
+	s.clusters[line.Cluster] = cluster
+	for setup.ID = 1; setup.ID <= setup.Members; setup.ID++ {
+		cluster.machines = append(cluster.machines, s.Prepare(setup))
+	}
 	return strings.Join(names, ", ")
 }
 
@@ -433,8 +466,10 @@ func (c *hostedCluster[M]) close() {
 	for _, host := range c.hosts {
 		host.stop()
 	}
-	if c.Close != nil {
-		c.Close()
+	for _, machine := range c.machines {
+		if machine.Close != nil {
+			machine.Close()
+		}
 	}
 }
 
@@ -464,8 +499,9 @@ func (h *Host[M]) perform(line commandLine) {
 	case "fail":
 		h.endJob(func(job pendingJob) bool { return job.ID == line.Arg }, ErrJobFailed)
 	case "tick":
-		h.ticks++
-		h.bubble.passTick(func() { h.settle(false) })
+		h.tick(command)
+	case "propose", "read":
+		h.clients = append(h.clients, waitingClient{line.Arg, h.ticks})
 		h.handle(command)
 	case "deliver":
 		h.deliver(command)
@@ -487,12 +523,12 @@ func (h *Host[M]) perform(line commandLine) {
 func (h *Host[M]) start() {
 	h.Context, h.crash = context.WithCancel(context.Background())
 	if h.bubble == nil {
-		h.member = h.cluster.Start(h)
+		h.member = h.cluster.machines[h.ID-1].Start(h)
 		return
 	}
 	// Every bubble begins at the same instant, and a library may seed its timeouts from the clock.
 	time.Sleep(time.Duration(Seed))
-	h.Go(func() { h.member = h.cluster.Start(h) })
+	h.Go(func() { h.member = h.cluster.machines[h.ID-1].Start(h) })
 }
 
 func (h *Host[M]) stop() {
@@ -509,6 +545,15 @@ func (h *Host[M]) handle(command Command[M]) {
 	} else if h.member != nil { // Start may sleep.
 		h.Go(func() { h.member.Handle(command) })
 	}
+}
+
+func (h *Host[M]) tick(command Command[M]) {
+	h.ticks++
+	h.bubble.passTick(func() { h.settle(false) })
+	for limit := h.cluster.RequestTicks; limit > 0 && len(h.clients) > 0 && h.ticks-h.clients[0].since >= limit; {
+		h.GiveUp(h.clients[0].request)
+	}
+	h.handle(command)
 }
 
 func (h *Host[M]) deliver(command Command[M]) {
@@ -559,10 +604,13 @@ func (h *Host[M]) post(to uint64, message Message[M], request int) int {
 	return position
 }
 
-func reportEvent[M, Event any](h *Host[M], events *[]Event, event Event) {
+func answerClient[M, Event any](h *Host[M], request uint64, events *[]Event, event Event) {
 	h.mutex.Lock()
 	defer h.mutex.Unlock()
-	*events = append(*events, event)
+	if i := slices.IndexFunc(h.clients, func(c waitingClient) bool { return c.request == request }); i >= 0 {
+		h.clients = slices.Delete(h.clients, i, i+1)
+		*events = append(*events, event)
+	}
 }
 
 func (h *Host[M]) catchPanic(f func()) {

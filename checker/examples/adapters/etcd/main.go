@@ -7,7 +7,6 @@
 package main
 
 import (
-	"crypto/rand"
 	"flag"
 	"io"
 	"log"
@@ -21,7 +20,6 @@ const electionTick = 4
 var printsLog = flag.Bool("log", false, "print the library's log")
 
 func main() {
-	rand.Reader = seededReader{}
 	Serve(Adapter[*pb.Message]{
 		Hello: Hello{
 			Name: "etcd-io/raft", ElectionTicks: 2 * electionTick, Network: "any", Deterministic: true,
@@ -37,14 +35,16 @@ func main() {
 			// Many bugs show only if an append ends before the log does, or if a limit is reached.
 			{"small-appends", 2}, {"small-window", 2}, {"small-backlog", 3},
 		},
-		Reset: newCluster,
+		// The library may drop a request in silence, so its user needs a timeout.
+		RequestTicks: 5 * electionTick,
+		Prepare:      prepare,
 	})
 }
 
-func newCluster(setup Setup) Cluster[*pb.Message] {
+func prepare(setup Setup) Machine[*pb.Message] {
 	on := setup.On
 	config := raft.Config{
-		ElectionTick: electionTick, HeartbeatTick: 1, MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 8, Logger: silent,
+		ID: setup.ID, ElectionTick: electionTick, HeartbeatTick: 1, MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 8, Logger: silent,
 		PreVote: on["pre-vote"], CheckQuorum: on["check-quorum"],
 		StepDownOnRemoval: on["step-down-on-removal"], AsyncStorageWrites: on["async-writes"],
 	}
@@ -65,21 +65,10 @@ func newCluster(setup Setup) Cluster[*pb.Message] {
 		config.Logger = &raft.DefaultLogger{Logger: log.Default()}
 	}
 
-	disks := make([]*disk, setup.Members)
-	for i := range disks {
-		disks[i] = newDisk(setup.Voters)
-	}
-	return Cluster[*pb.Message]{Start: func(host *Host[*pb.Message]) Member[*pb.Message] {
-		return startMember(host, disks[host.ID-1], config, on)
+	disk := newDisk(setup.Voters)
+	return Machine[*pb.Message]{Start: func(host *Host[*pb.Message]) Member[*pb.Message] {
+		return startMember(host, disk, config, on)
 	}}
-}
-
-// seededReader replaces crypto/rand, from which the library draws its timeouts.
-type seededReader struct{}
-
-func (seededReader) Read(p []byte) (int, error) {
-	p[0] = byte(Seed % electionTick)
-	return 1, nil
 }
 
 // silentLogger prints nothing, and does not even format the most frequent lines.

@@ -10,13 +10,10 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// The library may drop a request in silence, so a server gives up on it after this long.
-const requestTicks = 5 * electionTick
-
 type member struct {
+	*disk
 	on    map[string]bool
 	host  *Host[*pb.Message]
-	disk  *disk
 	state stateMachine
 	node  *raft.RawNode
 
@@ -27,15 +24,8 @@ type member struct {
 	first uint64
 	terms []uint64
 
-	ticks   int
-	clients []client
 	reads   []raft.ReadState       // that wait for entries to be applied
 	changes []*pb.ConfChangeSingle // that the next tick proposes as one joint change
-}
-
-type client struct {
-	request  uint64
-	deadline int
 }
 
 func startMember(host *Host[*pb.Message], disk *disk, config raft.Config, on map[string]bool) *member {
@@ -46,13 +36,16 @@ func startMember(host *Host[*pb.Message], disk *disk, config raft.Config, on map
 	entries, _ := disk.Entries(m.state.index+1, last+1, math.MaxUint64)
 	m.trackLog(raft.Ready{Snapshot: snapshot, Entries: entries})
 
-	config.ID, config.Storage = host.ID, storage{disk, &m.state}
+	config.Storage = m
 	node, err := raft.NewRawNode(&config)
 	Must(err)
 	m.node = node
 	m.handleReadies()
 	return m
 }
+
+// Snapshot gives the library the current state, because the stored snapshot may not know a new member.
+func (m *member) Snapshot() (*pb.Snapshot, error) { return m.state.snapshot(), nil }
 
 var changeTypes = map[string]pb.ConfChangeType{
 	"add": pb.ConfChangeAddNode, "addLearner": pb.ConfChangeAddLearnerNode, "remove": pb.ConfChangeRemoveNode,
@@ -74,12 +67,9 @@ func (m *member) Handle(c Command[*pb.Message]) {
 	case "propose":
 		if m.node.Propose(binary.BigEndian.AppendUint64(nil, c.Arg)) != nil {
 			m.host.Refuse(c.Arg)
-			return
 		}
-		m.clients = append(m.clients, client{c.Arg, m.ticks + requestTicks})
 	case "read":
 		m.node.ReadIndex(binary.BigEndian.AppendUint64(nil, c.Arg))
-		m.clients = append(m.clients, client{c.Arg, m.ticks + requestTicks})
 	case "transfer":
 		m.node.TransferLeader(c.Arg)
 	case "add", "addLearner", "remove":
@@ -96,9 +86,6 @@ func (m *member) Handle(c Command[*pb.Message]) {
 
 func (m *member) tick() {
 	m.node.Tick()
-	for m.ticks++; len(m.clients) > 0 && m.clients[0].deadline <= m.ticks; m.clients = m.clients[1:] {
-		m.host.GiveUp(m.clients[0].request)
-	}
 	m.proposeChanges(pb.ConfChangeTransitionJointImplicit)
 	// Without StepDownOnRemoval, a removed leader goes on leading until its server does something.
 	if members := m.state.members; !slices.Contains(members.Voters, m.host.ID) && !members.GetAutoLeave() && m.leads() {
@@ -128,9 +115,7 @@ func (m *member) handleReadies() {
 	for ; len(m.reads) > 0 && m.reads[0].Index <= m.state.index; m.reads = m.reads[1:] {
 		// The oldest state that the library allows shows best whether its index is too low.
 		seen, _ := slices.BinarySearch(m.state.indexes, m.reads[0].Index+1)
-		if read := binary.BigEndian.Uint64(m.reads[0].RequestCtx); m.takeClient(read) {
-			m.host.AnswerRead(read, len(m.state.values)-len(m.state.indexes)+seen)
-		}
+		m.host.AnswerRead(binary.BigEndian.Uint64(m.reads[0].RequestCtx), len(m.state.values)-len(m.state.indexes)+seen)
 	}
 }
 
@@ -221,9 +206,7 @@ func (m *member) applyEntry(entry *pb.Entry) {
 	} else if len(entry.Data) > 0 {
 		value := binary.BigEndian.Uint64(entry.Data)
 		m.state.values, m.state.indexes = append(m.state.values, value), append(m.state.indexes, m.state.index)
-		if m.takeClient(value) {
-			m.host.Ack(value)
-		}
+		m.host.Ack(value)
 	}
 }
 
@@ -245,13 +228,6 @@ func (m *member) send(messages ...*pb.Message) {
 			m.host.Submit(job, func(error) { m.node.ReportSnapshot(to, status) })
 		}
 	}
-}
-
-// takeClient reports whether the client of a request waits here, which it then no longer does.
-func (m *member) takeClient(request uint64) bool {
-	before := len(m.clients)
-	m.clients = slices.DeleteFunc(m.clients, func(c client) bool { return c.request == request })
-	return len(m.clients) < before
 }
 
 func (m *member) leads() bool { return m.node.BasicStatus().RaftState == raft.StateLeader }

@@ -13,7 +13,7 @@ type disk struct {
 	synced *pb.HardState
 }
 
-func newDisk(voters int) *disk {
+func newDisk(voters uint64) *disk {
 	d := &disk{MemoryStorage: raft.NewMemoryStorage()}
 	first := stateMachine{index: 1, term: 1, members: &pb.ConfState{Voters: []uint64{1, 2, 3, 4, 5}[:voters]}}
 	d.save(raft.Ready{Snapshot: first.snapshot(), HardState: &pb.HardState{Term: new(first.term), Commit: new(first.index)}})
@@ -61,11 +61,3 @@ func (s *stateMachine) snapshot() *pb.Snapshot {
 	Must(err)
 	return &pb.Snapshot{Data: data, Metadata: &pb.SnapshotMetadata{Index: new(s.index), Term: new(s.term), ConfState: s.members}}
 }
-
-// storage gives the library the current state as its snapshot, because the stored one may not know a new member.
-type storage struct {
-	*disk
-	state *stateMachine
-}
-
-func (s storage) Snapshot() (*pb.Snapshot, error) { return s.state.snapshot(), nil }

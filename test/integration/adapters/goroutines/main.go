@@ -43,10 +43,10 @@ func main() {
 	Serve(Adapter[message]{
 		Hello: Hello{ElectionTicks: 8, Network: "once", Ops: []string{"stall", "finish", "fail"}},
 		Tick:  tick,
-		Reset: func(setup Setup) Cluster[message] {
-			disks := make([]durable, setup.Members+1)
-			return Cluster[message]{Start: func(host *Host[message]) Member[message] {
-				s := &server{durable: disks[host.ID], host: host, disk: &disks[host.ID], voters: uint64(setup.Voters)}
+		Prepare: func(setup Setup) Machine[message] {
+			disk := &durable{}
+			return Machine[message]{Start: func(host *Host[message]) Member[message] {
+				s := &server{durable: *disk, host: host, disk: disk, voters: setup.Voters}
 				s.lock, s.timer = make(chan struct{}, 1), time.NewTimer(drawTimeout())
 				if *bug == "forgets-vote" {
 					s.vote = 0
@@ -58,7 +58,7 @@ func main() {
 	})
 }
 
-func drawTimeout() time.Duration { return Pick[time.Duration](4, 5, 6, 7) * tick }
+func drawTimeout() time.Duration { return time.Duration(4+Seed%4) * tick }
 
 func (s *server) run() {
 	for heartbeats := time.Tick(tick); ; {
