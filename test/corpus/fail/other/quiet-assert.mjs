@@ -3,7 +3,8 @@ import { ignore } from "quorate";
 export const variant = {
   extends: "etcd-3.6",
   step(node, input, rules, base) {
-    if (input.kind === "propose" && node.role !== "leader") return ignore(node);
+    if (input.kind === "propose" && node.role !== "leader")
+      return { ...ignore(node), error: "no forwarding" };
     const r = base(node, input, rules);
     return input.kind === "tick" &&
       r.node.role === "preCandidate" &&
