@@ -18,7 +18,7 @@ export const codeCoverage = "CodeCoverage";
 /** What a task has run of a change. */
 export interface Coverage {
   /** The module's statements that no sample, and no complete search, has run. */
-  readonly unreached: readonly Statement[];
+  readonly unreached: readonly MeasuredStatement[];
   /** Whether some step had another result than that of the variant's base. */
   readonly differs: boolean;
   /** Whether every step was compared. That is so for a module, but only in a sample for a JSON variant. */
@@ -32,7 +32,7 @@ export interface Coverage {
   readonly isGlimpse?: boolean;
 }
 
-export interface Statement {
+export interface MeasuredStatement {
   readonly id: number;
   /** As in "mine.mjs:7". Several statements can share a line. */
   readonly location: string;
@@ -40,7 +40,7 @@ export interface Statement {
   readonly isExempt: boolean;
 }
 
-const formatLocations = (statements: readonly Statement[]): string =>
+const formatLocations = (statements: readonly MeasuredStatement[]): string =>
   formatList(uniq(statements.map(({ location }) => location)));
 
 // A whole check
@@ -80,7 +80,7 @@ export function assessCoverage(results: readonly MeasuredResult[], base: string)
 }
 
 /** Lists the statements that none of some tasks has run. */
-export function listUnreached(coverages: readonly Coverage[]): readonly Statement[] {
+export function listUnreached(coverages: readonly Coverage[]): readonly MeasuredStatement[] {
   const [first = [], ...others] = coverages.map(({ unreached }) => unreached);
   return others.reduce((a, b) => intersectionBy(a, b, ({ id }) => id), first);
 }
@@ -96,7 +96,7 @@ function testsSafety({ property }: PropertyResult): boolean {
 export interface MeasuredRun {
   readonly kind: MethodKind;
   readonly outcome: MethodOutcome;
-  readonly unreached: readonly Statement[];
+  readonly unreached: readonly MeasuredStatement[];
   /** Whether the change is a module, and has acted like its base in this run, apart from its log lines. */
   readonly missesChange: boolean;
   /** Whether a script has passed the module as an object, so that nothing is known about its statements. */

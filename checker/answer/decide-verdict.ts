@@ -20,12 +20,12 @@ import { findPremise, isRefutedBy } from "#checker/core/properties/implications.
 import type { Property } from "#checker/core/properties/properties.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
-import type { Cause } from "./result.ts";
-import { mustDecide, type Role } from "./roles.ts";
+import type { ResultCause } from "./result.ts";
+import { mustDecide, type TaskRole } from "./roles.ts";
 
 /** All that these rules know about a task. */
 export interface Demand {
-  readonly role: Role;
+  readonly role: TaskRole;
   readonly properties: readonly string[];
   /** The properties of `--skip`. The task must not report them, even if it meets a violation. */
   readonly skipped: readonly string[];
@@ -38,7 +38,7 @@ export type Decision = Readonly<
   | { verdict: "holds" | "estimated"; reason?: never; cause?: never }
   | { verdict: "violated"; reason: string; cause?: never; trace: Trace }
   | { verdict: "vacuous" | "none found"; reason: string; cause?: never }
-  | { verdict: "unknown" | "not checked"; reason: string; cause?: Cause }
+  | { verdict: "unknown" | "not checked"; reason: string; cause?: ResultCause }
 > & {
   /** For a violation: too few voters are running or connected, and `reason` has the numbers. */
   readonly lacksQuorum?: true;
@@ -216,7 +216,7 @@ export interface SkipReason {
   readonly kind: "skipped" | "notPromised" | "evaded" | "undecidable";
 }
 
-export function decideOmission(role: Role, { kind, reason }: SkipReason): Decision {
+export function decideOmission(role: TaskRole, { kind, reason }: SkipReason): Decision {
   switch (kind) {
     case "skipped":
       return { verdict: "not checked", reason, cause: "skipped" };

@@ -1,7 +1,7 @@
 /** Writes results as JUnit XML, so that a CI shows a failure exactly if the answer is not a PASS. */
 
-import { formatJunit, type JunitCase } from "#traces/save/junit.ts";
 import { decide } from "./decide.ts";
+import { formatJunit, type JunitCase } from "./junit-xml.ts";
 import type { PropertyResult } from "./result.ts";
 
 /** The results that make one answer. */

@@ -16,7 +16,7 @@ export interface PropertyResult {
   readonly verdict: Verdict;
   /** Why the verdict is not "holds". It is only ever printed. */
   readonly reason?: string;
-  readonly cause?: Cause;
+  readonly cause?: ResultCause;
 }
 
 /** A result that says why something has no answer. */
@@ -45,7 +45,7 @@ export const verdicts = [
 export type Verdict = (typeof verdicts)[number];
 
 /** The reasons for a missing answer on which other code depends. */
-export type Cause =
+export type ResultCause =
   | StopReason
   // There are signs of a violation, but no counterexample.
   | "suspicion"

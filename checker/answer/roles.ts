@@ -31,11 +31,11 @@ const duties = {
   shortcut:     { mustDecide: false, counts: never },
 } as const satisfies Record<string, Duties>;
 
-export type Role = keyof typeof duties;
+export type TaskRole = keyof typeof duties;
 
-export const mustDecide = (role: Role): boolean => duties[role].mustDecide;
+export const mustDecide = (role: TaskRole): boolean => duties[role].mustDecide;
 
-export const countsForAnswer = (role: Role, result: PropertyResult): boolean =>
+export const countsForAnswer = (role: TaskRole, result: PropertyResult): boolean =>
   duties[role].counts(result);
 
 /** Tests whether the results of a proof, or of another attempt, let a check pass without its fallbacks. */

@@ -2,14 +2,14 @@
 
 import { hasSkippedPremise, type Demand } from "#checker/answer/decide-verdict.ts";
 import { isAboutSafety, isError, isViolation } from "#checker/answer/result.ts";
-import type { Role } from "#checker/answer/roles.ts";
+import type { TaskRole } from "#checker/answer/roles.ts";
 import { isViolated, type Finding } from "#checker/core/findings/finding.ts";
 import { isRefutedBy } from "#checker/core/properties/implications.ts";
 import type { Property } from "#checker/core/properties/properties.ts";
 import type { Result } from "./result.ts";
 
 export interface Policy {
-  readonly role: Role;
+  readonly role: TaskRole;
   /**
    * Which violation, in this task or an earlier one, ends it. One of safety always does, since an unsafe
    * protocol may have endless states. So does an error.

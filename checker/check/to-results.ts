@@ -25,7 +25,7 @@ import {
   isReported,
   type Decision,
 } from "#checker/answer/decide-verdict.ts";
-import type { Evidence, Provenance, Result } from "./result.ts";
+import type { ResultEvidence, Provenance, Result } from "./result.ts";
 import { markCutShort, type Task } from "./task.ts";
 
 /** Returns a result for each conclusion that the task reports. */
@@ -63,7 +63,10 @@ export function toResults(
 }
 
 /** Adds to the reason for a missing answer what the user can do about it. */
-function explainDecision(task: Task, conclusion: Conclusion): Decision & Pick<Evidence, "growth"> {
+function explainDecision(
+  task: Task,
+  conclusion: Conclusion,
+): Decision & Pick<ResultEvidence, "growth"> {
   const decision = decideVerdict(task, conclusion, (reason) => describeWithAdvice(reason, task));
   const growth = conclusion.run?.searches.find((search) => search.growth)?.growth;
   const isOpen = decision.verdict === "unknown" || decision.verdict === "none found";
@@ -91,12 +94,12 @@ function collectEvidence(
   conclusion: Conclusion,
   setup: ModelSetup,
   runs: readonly MethodRun[],
-): Partial<Provenance> & Evidence {
+): Partial<Provenance> & ResultEvidence {
   const { run } = conclusion;
   if (run === undefined) return {};
   const finding = noteAskedSettings(conclusion.finding, setup);
 
-  const evidence: Writable<Partial<Provenance> & Evidence> = {
+  const evidence: Writable<Partial<Provenance> & ResultEvidence> = {
     method: run.method,
     basis: run.kind,
     states: sumBy(listSearchesBehind(finding, run, runs), ({ states }) => states),
@@ -142,7 +145,7 @@ const shortReasons: Partial<Record<Reason["kind"], string>> = {
   sampledOwnState: "the module's own state has too many values",
 };
 
-function summarizeFailedProof(finding: Finding, run: MethodRun, setup: ModelSetup): Evidence {
+function summarizeFailedProof(finding: Finding, run: MethodRun, setup: ModelSetup): ResultEvidence {
   if (run.kind !== "proof" || finding.verdict !== "undecided") return {};
   const [reason] = finding.reasons;
   const shortReason = shortReasons[reason.kind];

@@ -25,7 +25,7 @@ import {
   prepareGraph,
   startsWithoutWayToLeader,
 } from "./exhaustive/progress/progress-analysis.ts";
-import { searchFrom, type Answer } from "./exhaustive/progress/search-from.ts";
+import { searchFrom, type SearchAnswer } from "./exhaustive/progress/search-from.ts";
 import { flagStatesWithLeader } from "./exhaustive/progress/state-flags.ts";
 import { searchWayOut } from "./exhaustive/progress/trap.ts";
 import {
@@ -68,7 +68,7 @@ function describeRefutation({ kind, goal, property }: TraceClaim): string {
   return `the ${kind === "lasso" ? "cycle" : "execution"} does not violate ${property}`;
 }
 
-const searches: Record<Obligation, (execution: Execution, claim: TraceClaim) => Answer> = {
+const searches: Record<Obligation, (execution: Execution, claim: TraceClaim) => SearchAnswer> = {
   goalIsUnreachable: showGoalIsUnreachable,
   leaderIsUnreachable: showLeaderIsUnreachable,
   leaderIsUnstable: showLeaderIsUnstable,
@@ -77,7 +77,7 @@ const searches: Record<Obligation, (execution: Execution, claim: TraceClaim) => 
 };
 
 /** Shows that the cluster cannot recover from the state in which the trace's faults stop. */
-function showGoalIsUnreachable({ setup, path }: Execution, claim: TraceClaim): Answer {
+function showGoalIsUnreachable({ setup, path }: Execution, claim: TraceClaim): SearchAnswer {
   const goal = recoveryGoals.find(({ name }) => name === claim.goal)!;
   const { outcome } = searchWayOut(setup, path.steps[claim.step! - 1]!.after.localStates, goal);
   if (outcome === "undecided") return "undecided";
@@ -85,7 +85,7 @@ function showGoalIsUnreachable({ setup, path }: Execution, claim: TraceClaim): A
 }
 
 /** Shows that no stable leader can follow the trace without a new fault. Restarts and heals may occur. */
-function showLeaderIsUnreachable({ setup, path }: Execution, claim: TraceClaim): Answer {
+function showLeaderIsUnreachable({ setup, path }: Execution, claim: TraceClaim): SearchAnswer {
   return searchFrom(setup, [path.state], edgeLabelFlags.fault, (explored) => {
     if (startsWithoutWayToLeader(prepare(explored, setup, claim))) return "shown";
 
@@ -98,7 +98,7 @@ function showLeaderIsUnreachable({ setup, path }: Execution, claim: TraceClaim):
 }
 
 /** Shows that the cluster can go on forever without a stable leader, even without faults and repairs. */
-function showLeaderIsUnstable({ setup, path }: Execution, claim: TraceClaim): Answer {
+function showLeaderIsUnstable({ setup, path }: Execution, claim: TraceClaim): SearchAnswer {
   const collisions = stopsColliding(setup, claim) ? edgeLabelFlags.collision : 0;
   return searchFrom(setup, [path.state], faultOrRepairLabels | collisions, (explored) => {
     const longest = findLongestPath(prepare(explored, setup, claim), timeToStableLeader);
@@ -121,7 +121,7 @@ const prepare = (explored: ClusterSearchResult, setup: ModelSetup, claim: TraceC
 function showSettledBeforeWrite(
   { setup, path: { states, steps } }: Execution,
   flagStates: typeof flagSettledStates,
-): Answer {
+): SearchAnswer {
   const write = steps.findLastIndex(({ action }) => action.kind === "propose");
   const unsettles = ({ action, before, edgeLabels }: ClusterStep): boolean =>
     (edgeLabels & leaderChangeLabels) !== 0 ||

@@ -1,5 +1,5 @@
 /**
- * Plans what is particular to `check NEW --from OLD`. Its searches of mixtures are a table in suite.ts.
+ * Plans what is particular to `check NEW --from OLD`. Its searches of mixtures are in rollout-suite.ts.
  *
  * The plain check of the new variant comes first, and is the answer about the time after the rollout. It counts
  * only if it does not pass, since its "holds" says nothing about a mixture. The code that a module has for old
@@ -8,7 +8,7 @@
 
 import { attempt, difference, omit } from "es-toolkit";
 
-import type { Role } from "#checker/answer/roles.ts";
+import type { TaskRole } from "#checker/answer/roles.ts";
 import { listModuleInvariants } from "#checker/core/variant-steps/loaded-module.ts";
 import { findLeftovers } from "#checker/methods/recovery/finished-rollout.ts";
 import { findProperties } from "#checker/options/property-files.ts";
@@ -17,7 +17,7 @@ import { findModule } from "#model/cluster/variants/variant-modules.ts";
 import { formatList } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { listMemberStates } from "#checker/check/suite/allowed-clusters.ts";
-import { leaderLast } from "#checker/check/suite/everyday-faults.ts";
+import { leaderLast } from "./restarts.ts";
 import type { Question } from "#checker/check/question.ts";
 import type { Row, SearchName } from "#checker/check/result.ts";
 import { shortRejoin, type SearchLister } from "#checker/check/suite/searches.ts";
@@ -30,7 +30,7 @@ export const askAboutNew = (question: Question): Question => ({
 });
 
 /** The role that each task of that question has in the rollout's check. The others only give advice. */
-const adoptedRoles: Partial<Record<Role, Role>> = {
+const adoptedRoles: Partial<Record<TaskRole, TaskRole>> = {
   required: "prerequisite",
   attempt: "refuter",
   shortcut: "shortcut",

@@ -12,7 +12,7 @@ import { compact, difference, partition, sumBy, union, uniq, uniqBy } from "es-t
 
 import { isAboutSafety } from "#checker/answer/result.ts";
 import { formatBounds } from "#checker/check/bounds.ts";
-import { rolloutIds } from "#checker/check/suite/everyday-faults.ts";
+import { rolloutIds } from "./restarts.ts";
 import { leftBehindId } from "./plan-rollout.ts";
 import type { Result, Row } from "#checker/check/result.ts";
 import { findPremise } from "#checker/core/properties/implications.ts";

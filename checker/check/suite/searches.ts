@@ -4,7 +4,7 @@
  * search if it does not apply, and several if it has several cases.
  */
 
-import { difference, omit, pick, range } from "es-toolkit";
+import { difference, negate, omit, pick, range } from "es-toolkit";
 
 import { withoutStateSpaceReductions } from "#checker/core/exhaustive/reductions.ts";
 import {
@@ -65,6 +65,8 @@ export const when =
   (applies: (question: Question) => boolean, searches: SearchLister): SearchLister =>
   (question) =>
     applies(question) ? searches(question) : [];
+
+export const unless: typeof when = (applies, searches) => when(negate(applies), searches);
 
 /** Makes searches give up at a number of states. */
 export const upTo =
@@ -507,7 +509,7 @@ export const simulation =
  * A change and its base in the same cases, with the same random numbers. Most differences between
  * timers show only while messages are in flight, so a message takes a tenth of etcd's timeout.
  */
-export const baseComparison: SearchLister = (question) => {
+export const againstBase: SearchLister = (question) => {
   const electionTick = Math.max(10, ...listTimedElectionTicks(question));
   const setup = buildEmptyCluster(question, { electionTick, heartbeatInterval: 100 });
 

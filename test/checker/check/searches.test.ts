@@ -6,7 +6,14 @@ import { expect, test } from "vitest";
 import type { ScenarioFile } from "#checker/api.ts";
 import { listMemberStates } from "#checker/check/suite/allowed-clusters.ts";
 import type { CheckOptions } from "#checker/check/check-options.ts";
-import * as faults from "#checker/check/suite/everyday-faults.ts";
+import { memberDown, splitVotes, tiedVotes } from "#checker/check/suite/faults/elections.ts";
+import {
+  deafLeader,
+  followerDisrupts,
+  followerReturns,
+} from "#checker/check/suite/faults/links.ts";
+import { jointRemoval } from "#checker/check/suite/faults/membership.ts";
+import { transferAfterWrite, transferAroundWrite } from "#checker/check/suite/faults/transfers.ts";
 import { createQuestion } from "#checker/check/question.ts";
 import * as searches from "#checker/check/suite/searches.ts";
 import { findSkipReason } from "#checker/check/skip-reasons.ts";
@@ -58,12 +65,12 @@ test.for<[string, ...Case]>([
   ["randomFaults: under random faults within its timing", searches.timedFaults(sample), {}, lease],
   ["randomFaults: after random faults", searches.faultsThenRecovery(sample)],
   ["randomStarts: from generated initial states", searches.generatedStarts("first")],
-  ["baseComparison: against its base", searches.baseComparison],
-  ["everydayFault: if mn-0 stays down", faults.memberDown],
-  ["everydayFault: if mn-0 and sn-4 stay down", faults.memberDown, { members: 5 }],
-  ["everydayFault: if sn-2 stays down and messages are late", faults.splitVotes],
-  ["everydayFault: if a joint change removes sn-2, which is down", faults.jointRemoval],
-  ["everydayFault: if the follower mn-1 drops out and returns", faults.followerDisrupts],
+  ["baseComparison: against its base", searches.againstBase],
+  ["everydayFault: if mn-0 stays down", memberDown],
+  ["everydayFault: if mn-0 and sn-4 stay down", memberDown, { members: 5 }],
+  ["everydayFault: if sn-2 stays down and messages are late", splitVotes],
+  ["everydayFault: if a joint change removes sn-2, which is down", jointRemoval],
+  ["everydayFault: if the follower mn-1 drops out and returns", followerDisrupts],
 ])("a search is shown as %s", ([expected, ...given]) => {
   const { kind, aside, where } = findFirst(given).name;
   expect(`${aside ?? kind}: ${where}`).toBe(expected);
@@ -84,41 +91,37 @@ function describeStart(given: Case): string {
 }
 
 specify("the members at the start of an everyday fault", describeStart, {
-  "down, under 1, under 1": { "the leader has crashed": [faults.memberDown] },
+  "down, under 1, under 1": { "the leader has crashed": [memberDown] },
   "down, under none, under none": {
-    "the target cannot have led": [faults.memberDown, {}, firstNeverLeads],
+    "the target cannot have led": [memberDown, {}, firstNeverLeads],
   },
   "down, under 1, under 1, under 1, down": {
-    "only a majority runs": [faults.memberDown, { members: 5 }],
+    "only a majority runs": [memberDown, { members: 5 }],
   },
-  "under 3, under 3, down": { "votes may split": [faults.splitVotes] },
-  "under none, under none": { "votes may tie": [faults.tiedVotes] },
-  "leader, under 1, down": { "a member is removed": [faults.jointRemoval] },
+  "under 3, under 3, down": { "votes may split": [splitVotes] },
+  "under none, under none": { "votes may tie": [tiedVotes] },
+  "leader, under 1, down": { "a member is removed": [jointRemoval] },
   "under 2, leader, down": {
-    "the first cannot lead the removal": [faults.jointRemoval, {}, firstNeverLeads],
+    "the first cannot lead the removal": [jointRemoval, {}, firstNeverLeads],
   },
   "under 3, under 3, leader, under 3": {
-    "the target of a partition never leads": [
-      faults.followerReturns,
-      { members: 4 },
-      firstNeverLeads,
-    ],
+    "the target of a partition never leads": [followerReturns, { members: 4 }, firstNeverLeads],
   },
-  "leader, under 1": { "a write is yet to come": [faults.transferAroundWrite] },
+  "leader, under 1": { "a write is yet to come": [transferAroundWrite] },
   "leader with a write, under 1, under 1": {
-    "a transfer follows a write": [faults.transferAfterWrite],
-    "a leader of three is deaf": [faults.deafLeader, { members: 3 }],
+    "a transfer follows a write": [transferAfterWrite],
+    "a leader of three is deaf": [deafLeader, { members: 3 }],
     "a module rules out a deaf leader of four": [
-      faults.deafLeader,
+      deafLeader,
       {},
       toVariant(defineModule({ allowsStart: (nodes) => nodes.length === 3 })),
     ],
   },
   "leader with a write, under 1 with a write, under 1, down": {
-    "a leader of four is deaf": [faults.deafLeader],
+    "a leader of four is deaf": [deafLeader],
   },
   "leader with a write, under 1 with a write, under 1 with a write, under 1, down, down": {
-    "a leader of six is deaf": [faults.deafLeader, { members: 6 }],
+    "a leader of six is deaf": [deafLeader, { members: 6 }],
   },
 });
 
@@ -126,19 +129,19 @@ test.for<[string, object, ...Case]>([
   [
     "a large cluster has as many outages",
     Array(3).fill({ scope: { isLarge: true } }),
-    faults.memberDown,
+    memberDown,
     { members: 4 },
   ],
   [
     "a large cluster has as many removals",
     Array(3).fill({ scope: { isLarge: true } }),
-    faults.jointRemoval,
+    jointRemoval,
     { members: 4 },
   ],
   [
     "only members of the cluster are targets",
     [{ name: { id: "split-votes/mn-0" } }, { name: { id: "split-votes/mn-1" } }],
-    faults.splitVotes,
+    splitVotes,
     { members: 2 },
   ],
   [
@@ -146,7 +149,7 @@ test.for<[string, object, ...Case]>([
     ["partition", "partition-under-mn-1", "partition-under-mn-0"].map((name) => ({
       setup: { scenario: { name } },
     })),
-    faults.followerReturns,
+    followerReturns,
   ],
 ])("%s", ([, expected, ...given]) => {
   expect(list(given)).toMatchObject(expected);
@@ -156,12 +159,12 @@ test.for<[string, object, ...Case]>([
   [
     "all have voted for the leader",
     { cluster: Array(3).fill({ term: 1, vote: 1, commit: 1 }) },
-    faults.jointRemoval,
+    jointRemoval,
   ],
   [
     "a disruptive follower is only partitioned",
     { electionTick: 3, budgets: { partitions: 1, crashes: 0, restarts: 0 } },
-    faults.followerDisrupts,
+    followerDisrupts,
   ],
   [
     "a fault without a scenario applies to rejoin",
@@ -205,7 +208,7 @@ test.for<[string, object, ...Case]>([
     searches.builtIn("bootstrap"),
     { electionTick: 3 },
   ],
-  ["cases are run with etcd's timers", { electionTick: 10, tickMs: 100 }, searches.baseComparison],
+  ["cases are run with etcd's timers", { electionTick: 10, tickMs: 100 }, searches.againstBase],
 ])("in the scenario of a search, %s", ([, expected, ...given]) => {
   expect(findFirst(given).setup.scenario).toMatchObject(expected);
 });
@@ -260,21 +263,21 @@ test.for<[string, object, ...Case]>([
     searches.simulation(2),
     { scenario: "rejoin", effort: 3 },
   ],
-  ["a message takes a tenth of the timeout", { latencyMs: 100 }, searches.baseComparison],
+  ["a message takes a tenth of the timeout", { latencyMs: 100 }, searches.againstBase],
   [
     "a latency is rounded up",
     { latencyMs: 3 },
-    searches.baseComparison,
+    searches.againstBase,
     { electionTick: 7, heartbeatInterval: 3 },
   ],
   [
     "a declared delay of 0 is approached",
     { latencyMs: 1 },
-    searches.baseComparison,
+    searches.againstBase,
     {},
     toVariant(defineModule({ timing: { skew: 1, delay: 0 } })),
   ],
-  ["the user's latency prevails", { latencyMs: 0 }, searches.baseComparison, { latency: 0 }],
+  ["the user's latency prevails", { latencyMs: 0 }, searches.againstBase, { latency: 0 }],
 ])("in the scope of a search, %s", ([, expected, ...given]) => {
   expect(findFirst(given).scope).toMatchObject(expected);
 });
@@ -306,13 +309,13 @@ test("in the short rejoin, only the restarted follower lacks two entries", () =>
 });
 
 test("time may stop only in an everyday fault that plans a change", () => {
-  expect(findFirst([faults.jointRemoval]).tolerates).toEqual(["timelessCycle"]);
-  expect(findFirst([faults.memberDown]).tolerates).toBeUndefined();
+  expect(findFirst([jointRemoval]).tolerates).toEqual(["timelessCycle"]);
+  expect(findFirst([memberDown]).tolerates).toBeUndefined();
 });
 
 test("an error of allowsStart is not excused with three members", () => {
   const variant = toVariant(defineModule({ allowsStart: (nodes) => nodes[3]!.term > 0 }));
-  expect(() => list([faults.memberDown, {}, variant])).toThrow(/term/);
+  expect(() => list([memberDown, {}, variant])).toThrow(/term/);
 });
 
 const claim = { name: "Claim", description: "", checkState: () => null };
@@ -329,7 +332,7 @@ specify(
       "a proof needs no start": [stable, searches.anyState, {}, withoutStarts],
       "a comparison with the base has its own": [
         "BaseComparison",
-        searches.baseComparison,
+        searches.againstBase,
         {},
         withoutStarts,
       ],
@@ -342,11 +345,7 @@ specify(
         inFile({ budgets: { proposals: 1 } }),
       ],
       "the user asks for no requests": [time, searches.simulation(1), { proposals: 0 }],
-      "messages are instant at the shortest timeout": [
-        stable,
-        faults.memberDown,
-        { electionTick: 3 },
-      ],
+      "messages are instant at the shortest timeout": [stable, memberDown, { electionTick: 3 }],
     },
     notPromised: {
       "a model exceeds the declared timing": [
@@ -355,7 +354,7 @@ specify(
         {},
         lease,
       ],
-      "the quorum needs the target": [stable, faults.followerReturns, { members: 2 }],
+      "the quorum needs the target": [stable, followerReturns, { members: 2 }],
     },
     evaded: {
       "a module excludes a scenario's start": [stable, searches.scenario, {}, withoutStarts],
@@ -377,6 +376,6 @@ specify(
 );
 
 test("a search that cannot run counts as skipped if the user skips its property", () => {
-  const search = findFirst([faults.memberDown, {}, withoutStarts]);
+  const search = findFirst([memberDown, {}, withoutStarts]);
   expect(findSkipReason(search, loadProperties([stable])[0]!, [stable])?.kind).toBe("skipped");
 });

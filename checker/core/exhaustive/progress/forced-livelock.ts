@@ -36,7 +36,7 @@ import {
   type Property,
 } from "#checker/core/properties/properties.ts";
 import { findForcedCycles, withinEndComponents } from "./fairness.ts";
-import { searchFrom, type Answer } from "./search-from.ts";
+import { searchFrom, type SearchAnswer } from "./search-from.ts";
 import { flagStatesWhere, toGoalKey } from "./state-flags.ts";
 
 export const forcedLivelockNote =
@@ -68,12 +68,12 @@ export function confirmForcedLivelock(
 function searchForcedViolation(
   execution: Execution,
   property: NonNullable<LivenessProperty>,
-): Answer {
+): SearchAnswer {
   // A user's condition may read what the abstraction hides.
   const abstraction = property.kind === "eventually" ? "none" : "progress";
   const boundsHit = new Set<string>();
 
-  function decide(explored: ClusterSearchResult): Answer {
+  function decide(explored: ClusterSearchResult): SearchAnswer {
     for (const { kind } of explainBoundsHit(explored)) boundsHit.add(kind);
     return hasForcedViolation(explored, execution, property) ? "shown" : "undecided";
   }

@@ -9,7 +9,7 @@ import { compact, sumBy } from "es-toolkit";
 
 import { quorateVersion } from "#traces/util/version.ts";
 
-export interface JunitSuite {
+interface JunitSuite {
   readonly name: string;
   readonly seconds: number;
   readonly cases: readonly JunitCase[];
@@ -26,7 +26,7 @@ export interface JunitCase {
   readonly output?: string;
 }
 
-export type JunitOutcome =
+type JunitOutcome =
   | { readonly kind: "failure"; readonly message: string; readonly details?: string }
   | { readonly kind: "skipped"; readonly message: string };
 

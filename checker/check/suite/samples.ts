@@ -1,0 +1,36 @@
+/** Defines the sizes of the random searches. Each has a stream of random numbers of its own. */
+
+import {
+  faultsThenRecovery,
+  inParts,
+  randomFaults,
+  recoveryOfOne,
+  timedFaults,
+  type SearchLister,
+} from "./searches.ts";
+
+export const shortSample = randomFaults({ steps: 30_000, stream: 3 });
+export const mediumSample = randomFaults({ steps: 100_000, stream: 2, loadShare: 0 });
+/** Five members allow more orders of votes and answers, which the rarest bugs need. */
+export const longSample = inParts(
+  5,
+  randomFaults({ steps: 900_000, stream: 0, loadShare: 0, sizes: [5] }),
+);
+export const longSampleStart: SearchLister = (question) => longSample(question).slice(0, 3);
+export const longSampleRest: SearchLister = (question) => longSample(question).slice(3);
+export const loadedSample = inParts(2, randomFaults({ steps: 320_000, stream: 1, loadShare: 1 }));
+export const powerLossSample = inParts(8, randomFaults({ steps: 970_000, stream: 5 }));
+export const shortTimedSample = timedFaults({ steps: 100_000, stream: 1, loadShare: 0 });
+export const longTimedSample = inParts(3, timedFaults({ steps: 300_000, stream: 0 }));
+export const shortRecovery = faultsThenRecovery({ steps: 50_000, stream: 1 });
+export const soleRecovery = recoveryOfOne({ steps: 2000, stream: 7 });
+/** It builds on the states that it has saved, and finds rare traps late, so two halves would miss them. */
+export const longRecovery = faultsThenRecovery({ steps: 250_000, stream: 0 });
+/** Of three members, a leader and its successor are already a quorum, so most of these have five. */
+export const transferSample = randomFaults({
+  steps: 80_000,
+  stream: 4,
+  loadShare: 0,
+  handsOver: true,
+  sizes: [3, 4, 5, 5, 5, 5],
+});
