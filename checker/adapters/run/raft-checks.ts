@@ -46,14 +46,15 @@ export class RaftChecks {
     const { term } = after;
     if (term === undefined) return;
 
-    // A restart may forget a term that nobody has heard of.
-    const floor = op === "restart" ? this.#announced[id]?.term : before.term;
+    // A restart may forget a term or a vote that nobody has heard of.
+    const binding = op === "restart" ? this.#announced[id] : before;
+    const floor = binding?.term;
     if (floor !== undefined && term < floor) {
       const earlier = observe(id, { ...after, term: floor }, emptyLog);
       this.#checkTransition(termMonotonicInvariant, earlier, observe(id, after, emptyLog));
     }
     if (after.isLeader && after !== before) this.#leadersByTerm.set(term, id);
-    if (after.vote !== before.vote) this.#checkVote(id, after);
+    if (after.vote !== before.vote) this.#checkVote(id, binding, after);
     if (hasAnnounced) this.#announced[id] = after;
 
     const hasNewRole = after.isLeader !== before.isLeader || term !== before.term;
@@ -82,8 +83,7 @@ export class RaftChecks {
     );
   }
 
-  #checkVote(id: number, state: MemberState): void {
-    const earlier = this.#announced[id];
+  #checkVote(id: number, earlier: MemberState | undefined, state: MemberState): void {
     const { term, vote } = state;
     if (!earlier?.vote || earlier.term !== term || vote === undefined) return;
     // Some libraries note the winner of a term in place of their vote, which can elect nobody else.

@@ -13,6 +13,7 @@ describe("VoteOncePerTerm", () => {
 
   test("a member keeps its vote until the next term", async () => {
     expect(await judge(votes, ["tick at 2", { vote: 3 }])).toBe("VoteOncePerTerm");
+    expect(await judge(["stall at 2"], votes, ["tick at 2", { vote: 3 }])).toBe("VoteOncePerTerm");
     expect(await judge(votes, ["restart at 2", { vote: 0 }])).toBe("VoteOncePerTerm");
     expect(await judge(votes, ["tick at 2", { term: 3, vote: 3 }])).toBeUndefined();
   });
