@@ -153,6 +153,10 @@ class Member {
     Object.assign(this, { cluster, model, server: model.server, node: model.node });
   }
 
+  get isStopped() {
+    return !this.isStalled && this.node.disk !== undefined;
+  }
+
   get membership() {
     return this.node.membership ?? appliedMembership(this.node, this.model.rules);
   }
@@ -252,7 +256,8 @@ class Member {
 
   endStall() {
     this.isStalled = false;
-    this.node = this.server.resumeDisk(this.node);
+    // The model has dropped whatever waited for a write, so only a power loss can follow one.
+    if (this.node.disk?.status === "idle") this.node = this.server.resumeDisk(this.node);
     if (this.node.isApplyPaused) this.step({ kind: "resumeApply" });
   }
 
@@ -299,7 +304,7 @@ class Member {
 
   step(input) {
     const before = this.node;
-    if (this.server.awaitsDisk(before)) return;
+    if (this.isStopped || this.server.awaitsDisk(before)) return;
     const result = this.model.step({ ...input, draws: this.draws }, before);
     if (result.panic) throw new Error(result.panic);
 
@@ -343,6 +348,7 @@ class Member {
       learners: membership.learners,
       votersIndex: node.membership ? lastEntry(node).index : appliedIndex,
       jobs: this.listJobs(),
+      stopped: this.isStopped,
       note: this.note,
       // What a stalled disk has not synced, a restart may rightly lose.
       ...(!node.disk && describeLog(node)),
