@@ -10,7 +10,7 @@ import { median, sumBy, unzip } from "es-toolkit";
 import type { CheckReport } from "#checker/check/report/schema.ts";
 import { exitCodes } from "#checker/cli/exit-codes.ts";
 import { startTable } from "./table.ts";
-import { formatUsage, usageReporter } from "./usage.ts";
+import { formatUsage, readCpuSeconds, usageReporter } from "./usage.ts";
 
 const keepTimer = "checker/examples/variants/keep-timer.variant.ts";
 
@@ -35,6 +35,13 @@ export const checks = [
   "etcd-3.1.4",
   "etcd-3.6",
   "etcd-3.5 --members 5",
+  `etcd-3.6 --members 5 ${etcdTimers}`,
+  "etcd-3.6 --proposals 2 --crashes 1 --restarts 1",
+  "etcd-3.6 --proposals 2 --crashes 1 --restarts 1 --jobs 1",
+  "etcd-3.6 --scenario reads",
+  "etcd-3.4+prevote --from etcd-3.4 --quick",
+  `${keepTimer} --from etcd-3.4 --quick`,
+  keepTimer,
   "etcd-3.1.4 etcd-3.4+prevote --scenario rejoin",
   `${keepTimer} --quick`,
   `${keepTimer} --property BaseComparison`,
@@ -93,14 +100,19 @@ export function measureChecks(
 ): void {
   const printRow = startTable({
     "this checkout": 42,
-    ...(checkouts.length > 1 && { baseline: 42 }),
+    ...(checkouts.length > 1 && { baseline: 42, ratio: 5 }),
     check: 0,
   });
-  for (const args of selected)
-    printRow([...checkouts.map((checkout) => measureCheck(args, checkout, maxCpuSeconds)), args]);
+  for (const args of selected) {
+    const runs = checkouts.map((checkout) => measureCheck(args, checkout, maxCpuSeconds));
+    const ratios = runs
+      .slice(1)
+      .map(({ cpuSeconds }) => (runs[0]!.cpuSeconds / cpuSeconds).toFixed(2));
+    printRow([...runs.map(({ text }) => text), ...ratios, args]);
+  }
 }
 
-function measureCheck(args: string, cwd: string, maxCpuSeconds: number): string {
+function measureCheck(args: string, cwd: string, maxCpuSeconds: number) {
   const command = [process.execPath, "--import", usageReporter, "dist/cli.js", "check"];
   command.push(...`${args} --max-seconds 1h --quiet --format json --no-out`.split(" "));
   const script = `ulimit -c 0; ulimit -S -t ${maxCpuSeconds}; exec "$@"`;
@@ -109,10 +121,11 @@ function measureCheck(args: string, cwd: string, maxCpuSeconds: number): string 
     ["-c", script, "sh", ...command],
     { cwd, encoding: "utf8", maxBuffer: Infinity, stdio: ["ignore", "pipe", "pipe", "pipe"] },
   );
-  if (signal === "SIGXCPU") return `stopped at ${maxCpuSeconds} s`;
+  if (signal === "SIGXCPU") return { text: `stopped at ${maxCpuSeconds} s`, cpuSeconds: NaN };
   if (stdout === "" || !output[3])
     throw new Error(`check ${args} failed in ${cwd} (${signal ?? status}): ${stderr}`);
 
   const { verdict, summary } = JSON.parse(stdout) as CheckReport;
-  return `${formatUsage(output[3])}, ${sumBy(summary, ({ states }) => states)} states, ${verdict}`;
+  const text = `${formatUsage(output[3])}, ${sumBy(summary, ({ states }) => states)} states, ${verdict}`;
+  return { text, cpuSeconds: readCpuSeconds(output[3]) };
 }

@@ -19,8 +19,14 @@ export const usageReporter = `data:text/javascript,${encodeURIComponent(`
   }
 `)}`;
 
+/** Returns the CPU time that `usageReporter` wrote. */
+export function readCpuSeconds(json: string): number {
+  const { userCPUTime, systemCPUTime } = JSON.parse(json) as NodeJS.ResourceUsage;
+  return (userCPUTime + systemCPUTime) / 1e6;
+}
+
 /** Formats the CPU time and peak memory that `usageReporter` wrote. */
 export function formatUsage(json: string): string {
-  const { userCPUTime, systemCPUTime, maxRSS } = JSON.parse(json) as NodeJS.ResourceUsage;
-  return `${((userCPUTime + systemCPUTime) / 1e6).toFixed(1)} s, ${Math.round(maxRSS / 1024)} MB`;
+  const { maxRSS } = JSON.parse(json) as NodeJS.ResourceUsage;
+  return `${readCpuSeconds(json).toFixed(1)} s, ${Math.round(maxRSS / 1024)} MB`;
 }
