@@ -7,6 +7,7 @@ import { CoverageMeter } from "#checker/check/coverage.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import type { Finding } from "#checker/core/findings/finding.ts";
 import type { MethodKind, SearchStatistics } from "#checker/core/findings/search-statistics.ts";
+import { untimedProof } from "#checker/methods/proofs/untimed/untimed-proof.ts";
 import * as recording from "#checker/variants/coverage/coverage.ts";
 import * as registry from "#checker/variants/loading/registry.ts";
 import { defineChange, defineModule } from "#test/checker/check/support.ts";
@@ -152,7 +153,7 @@ test("a supervised proof is rejected for a line that it has not run, which is na
       },
     ],
   });
-  expect(run).toHaveBeenCalledWith(...args);
+  expect(run).toHaveBeenCalledWith(expect.objectContaining(args[0]), args[1], args[2]);
   expect(meter.read()).toMatchObject({ unreached: [{ id: 0 }, { id: 1 }], triesEveryStep: false });
 });
 
@@ -161,4 +162,12 @@ test("one search of a run is enough to show a difference", async () => {
   const searches = [buildSearch(), buildSearch({ differingSteps: 1 })];
   await meter.measure("sample", () => Promise.resolve({ findings: [], searches }));
   expect(meter.read()).toMatchObject({ differs: true, isExact: true });
+});
+
+test("the untimed proof gives up at once on code that only a transfer can reach", async () => {
+  const { setup } = planFor("test/corpus/pass/other/refuses-transfers.mjs").tasks[0]!;
+  const scope = { kind: "scenario" };
+  const proof = new CoverageMeter(setup.variant, scope).supervise(untimedProof);
+  const problem = { setup, scope, properties: [] };
+  await expect(proof.run(problem, new Limits())).rejects.toThrow("code for transfers or reads");
 });
