@@ -19,6 +19,8 @@ export const longSample = inParts(
 export const longSampleStart: SearchLister = (question) => longSample(question).slice(0, 3);
 export const longSampleRest: SearchLister = (question) => longSample(question).slice(3);
 export const loadedSample = inParts(2, randomFaults({ steps: 320_000, stream: 1, loadShare: 1 }));
+export const loadedSampleStart: SearchLister = (question) => loadedSample(question).slice(0, 1);
+export const loadedSampleRest: SearchLister = (question) => loadedSample(question).slice(1);
 export const powerLossSample = inParts(8, randomFaults({ steps: 970_000, stream: 5 }));
 export const shortTimedSample = timedFaults({ steps: 100_000, stream: 1, loadShare: 0 });
 export const longTimedSample = inParts(3, timedFaults({ steps: 300_000, stream: 0 }));

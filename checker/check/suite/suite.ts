@@ -45,6 +45,8 @@ import {
 } from "./lines.ts";
 import {
   loadedSample,
+  loadedSampleRest,
+  loadedSampleStart,
   longRecovery,
   longSample,
   longSampleRest,
@@ -148,6 +150,9 @@ function hasUnaskedWrite(question: Question): boolean {
 
 const isRollout = ({ variant }: Question) => variant.rollout !== undefined;
 
+const isReleaseOfFive = (question: Question) =>
+  question.variant.base === undefined && !isRollout(question) && question.options.members === 5;
+
 // The sizes of the searches
 
 /** A table shows only the mean and one percentile, for which a quarter of the usual runs is enough. */
@@ -171,13 +176,9 @@ const shortSearch = upTo(200_000, scenario);
 const shortWriteSearch = upTo(40_000, scenarioForProgress);
 /** What a check finds without a delay, it must not miss with one. */
 const instantWriteSearch = withInstantMessages(upTo(200_000, scenarioForProgress));
-/** For a release with four or five members, the whole proof takes less time than the samples that it subsumes. */
-const shortProof: SearchLister = (question) => {
-  const { variant, options } = question;
-  const isRelease = variant.base === undefined && !isRollout(question);
-  const isWorthMore = isRelease && hasLargeCluster(question) && options.members! <= 5;
-  return anyNetwork(isWorthMore ? 60_000 : 1500)(question);
-};
+/** For five members of a release, the proof needs 40,000 states, and less time than the samples that it subsumes. */
+const shortProof: SearchLister = (question) =>
+  anyNetwork(isReleaseOfFive(question) ? 60_000 : 1500)(question);
 
 // The tables. test/golden/suite-of-*.txt lists the tasks that they give.
 
@@ -201,6 +202,9 @@ const releaseSuite: readonly SuiteLine[] = [
   [when(mayReadStale, builtIn("reads")),       [reads],                   required],
   [shortProof,                                 [safety],                  attempt],
   [anyState,                                   [stable],                  attempt],
+  // The proof has no long logs, reads or transfers, and five members allow the most orders of those.
+  [when(isReleaseOfFive, loadedSampleStart),   [safety, reads],           attempt],
+  [when(isReleaseOfFive, transferSample),      [safety, reads],           attempt],
   [when(losesWrites, soleVoter),               [safety],                  attempt],
   [when(losesWrites, powerLossSample),         [safety, reads],           attempt],
   [when(losesWrites, powerLoss),               [safety],                  required],
@@ -219,9 +223,10 @@ const releaseFallbacks: readonly SuiteLine[] = [
   [longRecovery,                               [recovers, stable],        unlessLive(attempt)],
   [generatedStarts("rest"),                    [stable, commits],         unlessLive(attempt)],
   [mediumSample,                               [safety, reads],           unlessSafe(attempt)],
-  [loadedSample,                               [safety, reads],           unlessSafe(attempt)],
+  [unless(isReleaseOfFive, loadedSampleStart), [safety, reads],           unlessSafe(attempt)],
+  [loadedSampleRest,                           [safety, reads],           unlessSafe(attempt)],
   [longSample,                                 [safety, reads],           unlessSafe(attempt)],
-  [transferSample,                             [safety, reads],           unlessSafe(attempt)],
+  [unless(isReleaseOfFive, transferSample),    [safety, reads],           unlessSafe(attempt)],
 ];
 
 /**

@@ -238,3 +238,28 @@ test("a release that can lose writes gets a long sample, whatever is proved", ()
     }),
   );
 });
+
+test("five members of a release get the whole proof, and the samples for what it leaves out", () => {
+  const describePlan = (variant: string, members: number) => {
+    const { tasks } = planFor(variant, { members });
+    const samples = tasks.filter(({ search }) => search.id.startsWith("random-faults"));
+    const { scope } = tasks.find(({ search }) => search.id === "any-network")!;
+    return {
+      size: "maxProofStates" in scope && scope.maxProofStates,
+      samples: samples.length,
+      certain: samples.filter(({ unlessProved }) => !unlessProved).map(({ search }) => search.id),
+    };
+  };
+  const short = "random-faults/3";
+  expect(describePlan("etcd-3.6", 5)).toStrictEqual({
+    size: 60_000,
+    samples: 10,
+    certain: [short, "random-faults/1/1", "random-faults/4"],
+  });
+  for (const members of [3, 7])
+    expect(describePlan("etcd-3.6", members)).toStrictEqual({
+      size: 1500,
+      samples: 10,
+      certain: [short],
+    });
+});
