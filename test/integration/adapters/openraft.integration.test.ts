@@ -1,0 +1,77 @@
+/** Tests the kit for Rust on openraft, as released and with public fixes undone. */
+
+import { execFileSync } from "node:child_process";
+import { mkdtempSync, rmSync } from "node:fs";
+import { tmpdir } from "node:os";
+import { join } from "node:path";
+
+import { once } from "es-toolkit";
+import { afterAll, expect } from "vitest";
+
+import { isConfirmed } from "#checker/adapters/failures/investigate.ts";
+import type { Answer } from "#checker/adapters/protocol/schema.ts";
+import { repositoryRoot } from "#test/support/repository.ts";
+import { getTestSeed } from "#test/support/seeded.ts";
+import { extendedTest } from "#test/support/suite.ts";
+import {
+  buildOpenraftAdapter,
+  runCargo,
+  undoneOpenraftFixes,
+} from "#test/tools/adapters/openraft.ts";
+import { searchCommand } from "#test/tools/adapters/search.ts";
+
+const directory = mkdtempSync(join(tmpdir(), "quorate-"));
+afterAll(() => rmSync(directory, { recursive: true }));
+const build = once(() => buildOpenraftAdapter(directory));
+
+type Command = readonly [op: string, arg?: number];
+
+/** Starts the first of `size` voters, gives it commands, and returns its last answer. */
+function ask(size: number, ...commands: readonly Command[]): Answer {
+  const lines = [["reset", size] as const, ["restart"] as const, ...commands].map(([op, arg = 0]) =>
+    JSON.stringify({ op, cluster: 0, member: op === "reset" ? size : 1, seed: 1, arg }),
+  );
+  const output = execFileSync(build(), { input: `${lines.join("\n")}\n`, encoding: "utf8" });
+  return JSON.parse(output.trimEnd().split("\n").at(-1)!) as Answer;
+}
+
+const timeOut = Array<Command>(16).fill(["tick"]);
+
+extendedTest("only a tick moves the clock", () => {
+  const reads = Array.from({ length: 1000 }, (_, i): Command => ["read", i + 1]);
+  expect(ask(1, ...reads)).toMatchObject({ leader: false, unknown: [1000] });
+  expect(ask(1, ...timeOut)).toMatchObject({ leader: true });
+});
+
+extendedTest("a stalled member lists its job, which can finish or be lost", () => {
+  const write: Command[] = [...timeOut, ["stall"], ["propose", 7]];
+  expect(ask(1, ...write)).toMatchObject({ applied: [], jobs: [{ id: 1, kind: "write" }] });
+  expect(ask(1, ...write, ["finish", 1])).toMatchObject({ applied: [], jobs: [{ id: 2 }] });
+  expect(ask(1, ...write, ["sync"])).toMatchObject({ applied: [7], acked: [7], jobs: [] });
+  expect(ask(1, ...write, ["restart"], ...timeOut)).toMatchObject({ leader: true, applied: [] });
+});
+
+extendedTest("a panic in a task has its text and its place", () => {
+  expect(ask(1, ["disconnect", 2]).panic).toMatch(/does not list disconnect\n +at .*main\.rs:\d+$/);
+});
+
+extendedTest("a short search of the library as released finds no violation", async (context) => {
+  const options = { seed: getTestSeed(context), steps: 100_000 };
+  const { failures, statistics } = await searchCommand([build()], options);
+  expect(failures.map(({ run }) => run.violation!.message)).toStrictEqual([]);
+  expect(statistics.exercised.writes).toBeGreaterThan(100);
+});
+
+extendedTest.for(undoneOpenraftFixes)(
+  "the default search finds $name",
+  async ({ name }, context) => {
+    const options = { seed: getTestSeed(context), steps: 1_000_000 };
+    const { failures } = await searchCommand(["env", `BUG=${name}`, build()], options);
+    expect(failures.some(isConfirmed)).toBe(true);
+  },
+);
+
+extendedTest("Clippy has no complaint", () => {
+  const example = join(repositoryRoot, "checker/examples/adapters/openraft");
+  expect(() => runCargo(example, "clippy", "--locked", "--", "--deny=warnings")).not.toThrow();
+});
