@@ -26,7 +26,7 @@ const violators = [
     "--skip StateMachineSafety,CommittedOnMajority,LeaderCompleteness,AckedWritesSurvive",
   ],
   ["SameLogSameVoters", textbook("keepsCutVoters"), ""],
-  ["VoteOncePerTerm", textbook("votesTwice"), ""],
+  ["VoteOncePerTerm", textbook("votesTwice"), "--skip ElectionSafety"],
   ["TermMonotonic", toyCommand("forgets-term"), ""],
   ["NoPanic", toyCommand("cuts"), ""],
   ["EventuallyRecovers", toyCommand("drops-later-writes"), "--members 2"],
