@@ -89,11 +89,20 @@ const oneOfEachKind = [
 /** A million steps find these with some seeds or with none, so only the benchmark tries them. */
 const onlyMeasured = [
   "campaigns-before-applying",
-  "timeout-now-skips-checks",
-  "prevote-recorded-as-vote",
   "old-append-acks-entries",
   "unstable-not-truncated",
   "snapshot-matches-later-term",
+  "snapshot-drops-suffix",
+  "snapshot-keeps-unstable",
+  "backlog-survives-term",
+  "old-append-rejected-8e6b989",
+  "late-snapshot-report-c2d6376",
+  "outgoing-voter-refuses-snapshot-a424e5b",
+  "learner-never-votes-abb533c",
+  "learner-read-unanswered-92bfec1",
+  "repeated-addition-stays-pending-141a265",
+  "forwarded-read-has-term-06b9fc9",
+  "prevote-granted-in-own-term-d4471b2",
 ];
 
 for (const bug of difference(Object.keys(plantedBugs), onlyMeasured)) {
