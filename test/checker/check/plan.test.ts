@@ -38,6 +38,14 @@ test.for([
   expect(tasks[firstFallback - 1]!.search.id).toBe(id);
 });
 
+test("only a quick check of a small cluster leaves out the slow proof, and only for the long lag", () => {
+  const listHurried = (options: CheckOptions) =>
+    listIds(planFor(change, options).tasks.filter(({ skipsSlowProof }) => skipsSlowProof));
+  expect(listHurried({ quick: true })).toEqual(["rejoin"]);
+  expect(listHurried({ quick: true, members: 5 })).toEqual([]);
+  expect(listHurried({})).toEqual([]);
+});
+
 // One scenario
 
 test.for<CheckOptions>([

@@ -10,7 +10,7 @@
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
 
-import { groupBy, isEqual, Mutex, sortBy, sumBy } from "es-toolkit";
+import { groupBy, isEqual, omit, Mutex, sortBy, sumBy } from "es-toolkit";
 
 import { isViolation } from "#checker/answer/result.ts";
 import { decideAnswer, findCulprit } from "#checker/check/culprits.ts";
@@ -145,7 +145,9 @@ async function detect(
       const violation = sortResults(results).find(isViolation);
       attempts.push({
         search: task.search.id,
-        isQuick: quickTasks.some((each) => isEqual(each, task)),
+        isQuick: quickTasks.some((each) =>
+          isEqual(omit(each, ["skipsSlowProof", "tolerates"]), omit(task, ["tolerates"])),
+        ),
         cpuSeconds: (user + system) / 1e6,
         violation,
       });

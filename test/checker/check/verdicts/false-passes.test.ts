@@ -99,8 +99,9 @@ slowTest("a follower may refuse a write, but not drop it in silence", async () =
 });
 
 extendedTest("a livelock that needs the long lag does not pass a quick check", async () => {
-  const { verdict, culprit } = await runSearch(findCase("far"), "scenario");
-  expect([verdict, culprit!.search.id]).toEqual(["unknown", "rejoin"]);
+  const { verdict, culprit } = await runPlan(planFor(findCase("far"), { quick: true }));
+  expect(verdict).toBe("unknown");
+  expect(culprit!.reason).toContain("runs only while a member is far behind");
 });
 
 const goesBackByOne = () => edit("Math.min(index, rejectHint + 1)", "index", paperRaft);

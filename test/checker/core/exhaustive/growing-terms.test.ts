@@ -192,7 +192,7 @@ const countTicks = (limit: number): VariantModule => ({
   step(node, input, rules, base) {
     const result = base(node, input, rules);
     if (input.kind !== "tick" || node.role !== "leader") return result;
-    const beats = Math.min(limit, (node.own!["beats"] as number) + 1);
+    const beats = Math.min(limit, (node.own["beats"] as number) + 1);
     return { ...result, node: { ...result.node, own: { beats } } };
   },
 });
