@@ -1,5 +1,5 @@
 // Raft as Figure 2 of the paper has it, with a new leader's empty entry (§8). To port a library,
-// copy this file and follow "Check another library" in the guide. The base runs the election timer,
+// copy this file and follow "Port another library" in the guide. The base runs the election timer,
 // asks for votes, counts them, and restarts a member.
 // prettier-ignore
 import {

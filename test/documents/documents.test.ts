@@ -75,14 +75,16 @@ test("every file that begins a row of a table exists", () => {
   }
 });
 
-test("every folder and test that the limits name exists", () => {
-  const names = findAll(readDocument("checker/docs/limits.md"), /`(test\/[^`]+|[\w./-]+\/)`/g);
+const claims = readDocument("checker/README.md").split("## What each claim rests on")[1]!;
+
+test("every folder and test on which a claim rests exists", () => {
+  const names = findAll(claims, /`(test\/[^`]+|[\w./-]+\/)`/g);
   expect(names.length).toBeGreaterThan(20);
   expect(names.filter((name) => !exists(name) && !exists(join("checker", name)))).toEqual([]);
 });
 
 test("each claim about a variant names the folders that its code imports", () => {
-  const rows = readDocument("checker/docs/limits.md")
+  const rows = claims
     .split("\n")
     .filter((line) => line.startsWith("| "))
     .map((row) => findAll(row.split(" | ")[2] ?? "", /`([\w./-]+\/)`/g))

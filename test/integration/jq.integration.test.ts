@@ -15,7 +15,7 @@ requireProgram("jq", "jq");
 const read = (path: string): string => readFileSync(join(repositoryRoot, path), "utf8");
 const commands = read("traces/README.md").match(/^jq .*$/gm) ?? [];
 const [events, afterStep, leaderChanges, rejections, delays, cycle] = commands.map((command) =>
-  execSync(command, { cwd: repositoryRoot, encoding: "utf8" })
+  execSync(command, { cwd: join(repositoryRoot, "traces/examples"), encoding: "utf8" })
     .trimEnd()
     .split("\n")
     .map((line): unknown => JSON.parse(line)),

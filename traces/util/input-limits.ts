@@ -1,4 +1,4 @@
-/** The limits on the size and the nesting of every input. checker/docs/limits.md states them in one table. */
+/** The limits on the size and the nesting of every input. The guide states them in compatibility.md and logs.md. */
 
 export const bytesPerMib = 2 ** 20;
 

@@ -18,12 +18,13 @@ export interface KnownBug {
   readonly fixedVariant: string | null;
 }
 
+/** The table names each file as `quorate example` copies it, which is its path among the examples. */
 const resolveArgument = (argument: string): string =>
-  argument.startsWith("checker/") ? join(repositoryRoot, argument) : argument;
+  /\.(json|ts)\b/.test(argument) ? join(bugsDirectory, "..", argument) : argument;
 
 export const knownBugs: readonly KnownBug[] = readFileSync(join(bugsDirectory, "README.md"), "utf8")
   .split("\n")
-  .filter((line) => line.includes(" --property "))
+  .filter((line) => line.startsWith("|") && line.includes(" --property "))
   .map((row) => {
     const cells = row.split("|").map((cell) => cell.trim().replaceAll("`", ""));
     const [, title, , command, violates, fixed] = cells;

@@ -1,4 +1,4 @@
-/** The two questions of `npm run conform`, and the wording of their answers. checker/docs/model.md has examples. */
+/** The two questions of `npm run conform`, and the wording of their answers. test/README.md has examples. */
 
 import { loadClaimedProperty } from "#checker/cli/commands/trace-input.ts";
 import { readSetup } from "#checker/core/exhaustive/traces/concrete-steps.ts";
