@@ -48,7 +48,7 @@ type Adapter[M any] struct {
 	Hello Hello
 	// Tick is how far the command "tick" moves a member's clock. If it is set, each start of a member
 	// gets a synctest bubble, and answers once all of its goroutines are blocked. Leave it out for a
-	// library without goroutines and timers, which then runs several times as fast.
+	// library without goroutines and timers, which then runs faster.
 	//
 	// To synctest, waiting for a sync.Mutex or for real I/O is not being blocked. So if the library holds
 	// a mutex during a Call or an Await, a second goroutine that wants it makes the adapter hang.
