@@ -64,7 +64,7 @@ slowTest("a proof that never ran a line is unknown, and names the line", async (
   const variant = findCase("compacted-vote.mjs");
   const { verdict, results } = await runPlan(planProof(variant));
   expect(verdict).toBe("unknown");
-  expect(results[0]!.reason).toMatch(/never ran .*vote\.mjs:8$/);
+  expect(results[0]!.reason).toMatch(/never ran .*vote\.mjs:9$/);
   const options = { scenario: "rejoin", electionTick: 3, preVote: false };
   expect((await ask(variant, options, "LeaderCompleteness")).verdict).toBe("fail");
 });
