@@ -17,7 +17,8 @@ import { budgetDefinitions } from "#model/cluster/scenarios/budgets.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { Writable } from "#model/raft/update.ts";
 import { pickDefined } from "#traces/util/pick-defined.ts";
-import { listBounds, withSizes, type Bounds } from "./bounds.ts";
+import { withSizes, type Bounds } from "./bounds.ts";
+import { listBounds } from "./list-bounds.ts";
 import {
   afterSkippedLivelock,
   decideVerdict,

@@ -3,7 +3,8 @@
 import { expect, test } from "vitest";
 
 import type { ModelOptions, ScenarioFile } from "#checker/api.ts";
-import { formatBounds, listBounds, type Bounds } from "#checker/check/bounds.ts";
+import { formatBounds, type Bounds } from "#checker/check/bounds.ts";
+import { listBounds } from "#checker/check/list-bounds.ts";
 import { toVariant } from "#checker/library/arguments.ts";
 import { buildModel } from "#checker/options/setup.ts";
 import { defineChange, defineModule } from "#test/checker/check/support.ts";

@@ -7,7 +7,7 @@ import { countBy, omit, uniq } from "es-toolkit";
 import { expect, test } from "vitest";
 
 import { stepDown } from "#checker/api.ts";
-import { listBounds } from "#checker/check/bounds.ts";
+import { listBounds } from "#checker/check/list-bounds.ts";
 import type { CheckOptions } from "#checker/check/check-options.ts";
 import { afterSkippedLivelock } from "#checker/answer/decide-verdict.ts";
 import { builtInQueue, nameQueue } from "#checker/check/executors/queue-connection.ts";

@@ -5,7 +5,7 @@ import { readFileSync } from "node:fs";
 import { compact, difference, pick } from "es-toolkit";
 import { expect, test, vi } from "vitest";
 
-import { listBounds } from "#checker/check/bounds.ts";
+import { listBounds } from "#checker/check/list-bounds.ts";
 import * as choice from "#checker/check/methods.ts";
 import { policies } from "#checker/check/policy.ts";
 import { summarizeResult } from "#checker/check/report/json.ts";

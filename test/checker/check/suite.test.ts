@@ -5,7 +5,8 @@ import { expect, test } from "vitest";
 
 import { isAboutSafety } from "#checker/answer/result.ts";
 import { policies } from "#checker/check/policy.ts";
-import { formatBounds, listBounds } from "#checker/check/bounds.ts";
+import { formatBounds } from "#checker/check/bounds.ts";
+import { listBounds } from "#checker/check/list-bounds.ts";
 import type { CheckOptions } from "#checker/check/check-options.ts";
 import type { Result } from "#checker/check/result.ts";
 import type { Task } from "#checker/check/task.ts";

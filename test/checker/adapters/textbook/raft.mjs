@@ -5,7 +5,7 @@
 
 import { isQuorum, listVoters } from "./log.mjs";
 
-export const minTimeout = 4;
+const minTimeout = 4;
 export const maxTimeout = 8;
 
 export class Raft {

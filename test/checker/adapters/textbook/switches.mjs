@@ -1,7 +1,7 @@
 // The switches of the textbook Raft. A section number refers to Ongaro's dissertation.
 
 /** Choices that are all correct, in any mixture. Each cluster draws those that no argument has fixed. */
-export const designs = {
+const designs = {
   preVote: "A candidate first asks whether it could win (§9.6)",
   checkQuorum: "A leader that hears no majority steps down, and its followers ignore rivals (§6.2)",
   sharedTerms: "Several leaders may share a term, and are ordered by their IDs",
@@ -23,7 +23,7 @@ export const designs = {
 };
 
 /** Mistakes of the library or of its adapter. Each is off unless an argument names it. */
-export const bugs = {
+const bugs = {
   forgetsVote: "The vote is not stored",
   votesTwice: "A member votes for every candidate whose log is good enough",
   keepsCutVoters: "A change of members stays in force after its entry has been cut off",

@@ -3,7 +3,7 @@
 import { attempt, once } from "es-toolkit";
 import { expect, test, vi } from "vitest";
 
-import { listBounds } from "#checker/check/bounds.ts";
+import { listBounds } from "#checker/check/list-bounds.ts";
 import { afterError, afterLimit } from "#checker/answer/decide-verdict.ts";
 import { nameJob } from "#checker/check/executors/queue-connection.ts";
 import {

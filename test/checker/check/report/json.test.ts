@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 
-import { listBounds } from "#checker/check/bounds.ts";
+import { listBounds } from "#checker/check/list-bounds.ts";
 import type { SavedFiles } from "#checker/check/report/saved-files.ts";
 import { buildReport, summarizeResult, summarizeRow } from "#checker/check/report/json.ts";
 import { checkReportSchema } from "#checker/check/report/schema.ts";

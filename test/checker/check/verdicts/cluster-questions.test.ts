@@ -3,7 +3,8 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 
-import { formatBounds, listBounds } from "#checker/check/bounds.ts";
+import { formatBounds } from "#checker/check/bounds.ts";
+import { listBounds } from "#checker/check/list-bounds.ts";
 import type { CheckOptions } from "#checker/check/check-options.ts";
 import { createQuestion } from "#checker/check/question.ts";
 import { renderResultPage } from "#checker/check/report/page.tsx";

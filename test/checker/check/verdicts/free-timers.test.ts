@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 
-import { listBounds } from "#checker/check/bounds.ts";
+import { listBounds } from "#checker/check/list-bounds.ts";
 import type { CheckOptions } from "#checker/check/check-options.ts";
 import type { MemberView } from "#checker/core/properties/user-code/views.ts";
 import { check } from "#test/support/api.ts";

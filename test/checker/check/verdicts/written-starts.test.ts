@@ -2,7 +2,8 @@
 
 import { expect, test } from "vitest";
 
-import { formatBounds, listBounds } from "#checker/check/bounds.ts";
+import { formatBounds } from "#checker/check/bounds.ts";
+import { listBounds } from "#checker/check/list-bounds.ts";
 import { buildModel } from "#checker/options/setup.ts";
 import { withProgressReductions } from "#checker/core/exhaustive/reductions.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
