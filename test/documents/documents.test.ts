@@ -14,6 +14,7 @@ import {
   parseTranscript,
   readDocument,
 } from "./markdown.ts";
+import { packagePaths } from "./scratch-projects.ts";
 
 const exists = (path: string): boolean => existsSync(join(repositoryRoot, path));
 
@@ -44,6 +45,21 @@ test("every code block starts quorate in the same way", () => {
         isInline ?? !/^(quorate|npm run -s) /.test(line),
         `${path}: use npx quorate in "${line}"`,
       ).toBe(true);
+});
+
+// The transcripts would show this too, but only in the extended tests, and not for a row of a table.
+test("no command in the package's documents names a file of the repository", () => {
+  const packagedDocuments = documentPaths.filter((path) => packagePaths.has(path));
+  expect(packagedDocuments).toContain("checker/examples/bugs/README.md");
+  for (const path of packagedDocuments) {
+    const markdown = readDocument(path);
+    const commands = parseTranscript(markdown)
+      .blocks.flat()
+      .map(({ line }) => line);
+    const argumentCells = findAll(markdown, /\| `([^`]* --[^`]*)`/g);
+    for (const line of [...commands, ...argumentCells])
+      expect(line, path).not.toMatch(/(^| )(checker|traces|test)\//);
+  }
 });
 
 test("every relative link leads to a file, and to a heading if it names one", () => {

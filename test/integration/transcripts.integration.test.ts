@@ -1,4 +1,4 @@
-/** Runs the documents' commands that need jq. */
+/** Runs the documents' commands that need jq or Go. */
 
 import { assertCommandsMatch, listDocumentCommands } from "#test/documents/run-transcripts.ts";
 import { requireProgram } from "#test/support/programs.ts";
