@@ -17,7 +17,7 @@ import { mayMove, requestNames } from "./profile.ts";
 import { request } from "./requests.ts";
 
 /** The incident takes as long as a whole run. */
-const incidentPercent = 35;
+const incidentPercent = 70;
 
 /** Recovers if few recoveries have begun in such a cluster. Returns whether it has. */
 export async function recoverIfUnusual(nemesis: Nemesis): Promise<boolean> {

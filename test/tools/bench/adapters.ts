@@ -130,7 +130,7 @@ async function measureNeeds(
 }
 
 /** Both adapters are deterministic, so this spares the time that confirming and shrinking would take. */
-export async function findFirstFailure(
+async function findFirstFailure(
   command: readonly string[],
   seed: number,
   steps: number,
