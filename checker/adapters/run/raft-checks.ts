@@ -55,7 +55,7 @@ export class RaftChecks {
     }
     if (after.isLeader && after !== before) this.#leadersByTerm.set(term, id);
     if (after.vote !== before.vote) this.#checkVote(id, binding, after);
-    if (hasAnnounced) this.#announced[id] = after;
+    if (hasAnnounced && !hasOnlyHeardOfTerm(after)) this.#announced[id] = after;
 
     const hasNewRole = after.isLeader !== before.isLeader || term !== before.term;
     if (hasNewRole && after.isLeader)
@@ -142,6 +142,13 @@ export class RaftChecks {
     if (failure !== null) this.fail(name, formatInvariantFailure(failure));
   }
 }
+
+/**
+ * A follower that has neither voted in its term nor stored an entry of it is part of no quorum that elects or
+ * commits in that term. So a library may answer a heartbeat before it has synced the term, and then forget it.
+ */
+const hasOnlyHeardOfTerm = ({ isLeader, term, vote, log }: MemberState): boolean =>
+  !isLeader && vote === 0 && log?.terms.at(-1) !== term;
 
 const observe = (
   id: number,

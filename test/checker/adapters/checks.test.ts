@@ -30,6 +30,16 @@ describe("VoteOncePerTerm", () => {
   });
 });
 
+test.for([
+  [{ vote: 1, log: [1] }, "TermMonotonic"],
+  [{ vote: 0, log: [1, 2] }, "TermMonotonic"],
+  [{ log: [1] }, "TermMonotonic"],
+  [{ vote: 0, log: [1] }, undefined],
+] as const)("a restart that forgets the term of %j gives %s", async ([state, property]) => {
+  const answers: ScriptLine = ["tick at 2", { term: 2, ...state, ...sends }];
+  expect(await judge(answers, ["restart at 2", { term: 1, vote: 0, log: [1] }])).toBe(property);
+});
+
 describe("SameLogSameVoters", () => {
   const known = { term: 2, log: [1, 2], voters: [1, 2], learners: [3], votersIndex: 2 };
 
