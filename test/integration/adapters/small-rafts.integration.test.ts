@@ -54,12 +54,23 @@ function ask([program, ...args]: readonly string[], commands: readonly Command[]
   const lines = commands.map(
     ([op, member, arg = 0]) => `${JSON.stringify({ op, cluster: 0, member, seed: 1, arg })}\n`,
   );
-  const output = execFileSync(program!, args, { input: lines.join(""), encoding: "utf8" });
+  const output = execFileSync(program!, args, {
+    input: lines.join(""),
+    encoding: "utf8",
+    stdio: "pipe",
+  });
   return output
     .trimEnd()
     .split("\n")
     .map((line) => JSON.parse(line) as Answer);
 }
+
+extendedTest("the kit for Java names the flag that it lacks", (context) => {
+  const folder = createTempDirectory(context);
+  cpSync(join(repositoryRoot, "checker/examples/adapters/java"), folder, { recursive: true });
+  const command = kits[1].compile(folder).filter((arg) => !arg.startsWith("--add-opens"));
+  expect(() => ask(command, [["hello", 0]])).toThrow("--add-opens java.base/java.lang");
+});
 
 describe.for(kits)("the kit for $name", ({ name, compile, forgetsVote, panics, failingJobs }) => {
   function build(context: TestContext, ...edits: readonly Edit[]): string[] {

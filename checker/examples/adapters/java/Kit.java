@@ -1,4 +1,5 @@
 import static java.nio.charset.StandardCharsets.UTF_8;
+import static java.util.Objects.requireNonNullElse;
 import static java.util.concurrent.TimeUnit.NANOSECONDS;
 import static java.util.stream.Collectors.joining;
 
@@ -54,7 +55,8 @@ import java.util.stream.IntStream;
  * <p>Give the library its member's {@link Host#scheduler()} as its executor, its thread factory and
  * its clock, and {@link #RANDOM} for its timeouts. Its threads are then virtual threads that run
  * one at a time, and only during a command. They may block on locks, queues and futures. But {@code
- * Thread.sleep}, {@code System.nanoTime} and any wait with a timeout still use the real clock.
+ * Thread.sleep}, {@code System.nanoTime} and any wait with a timeout still use the real clock. A
+ * loop that waits for the member's clock to move, without blocking, never ends.
  *
  * <p>Start Java with {@code --add-opens java.base/java.lang=ALL-UNNAMED}. Throughout, the type
  * parameter M is the library's type of message.
@@ -92,19 +94,28 @@ public final class Kit {
 
     /**
      * Returns its state, by the names in the protocol's reference. Only "applied" and "leader" are
-     * required. It must take no lock, which a waiting thread may hold.
+     * required. It must take no lock, which a waiting thread may hold. So leave out the fields that
+     * such a thread may have changed by half.
      */
     Map<String, ?> describe();
   }
 
   /** What a member sends. Its type and its note only appear in reports. */
-  public record Message<M>(String type, String note, M body) {}
+  public record Message<M>(String type, String note, M body) {
+    public Message {
+      note = requireNonNullElse(note, "");
+    }
+  }
 
   /**
    * Work that takes time, of the kind "write", "snapshot" or "apply". While its member is stalled,
    * quorate decides when it ends, and a crash loses it. The jobs of one queue end in order.
    */
-  public record Job(String kind, String note, String queue, boolean canFail) {}
+  public record Job(String kind, String note, String queue, boolean canFail) {
+    public Job {
+      note = requireNonNullElse(note, "");
+    }
+  }
 
   /**
    * Answers the commands on standard input, and ends the process when that is closed.
@@ -115,6 +126,10 @@ public final class Kit {
    */
   public static <M> void serve(Map<String, ?> hello, Duration tick, Function<Setup, Start<M>> reset)
       throws IOException {
+    if (!Thread.class.getModule().isOpen("java.lang", Kit.class.getModule())) {
+      System.err.println("Start Java with --add-opens java.base/java.lang=ALL-UNNAMED.");
+      System.exit(2);
+    }
     // Java would otherwise keep the threads of every crashed member in a list.
     System.setProperty("jdk.trackAllThreads", "false");
     var in = new BufferedReader(new InputStreamReader(System.in, UTF_8));
@@ -278,7 +293,9 @@ public final class Kit {
 
   /**
    * The threads and the clock of one start of a member. Each task gets a thread of its own, so
-   * another task runs whenever one blocks. An exception that ends a thread or a timer is a panic.
+   * another task runs whenever one blocks. For one task at a time, pass it as the thread factory of
+   * {@link Executors#newSingleThreadExecutor}. An exception that ends a thread or a timer is a
+   * panic.
    */
   public static final class Scheduler extends AbstractExecutorService
       implements ScheduledExecutorService, ThreadFactory, InstantSource {
