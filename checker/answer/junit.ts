@@ -1,7 +1,15 @@
-/** Writes results as JUnit XML, so that a CI shows a failure exactly if the answer is not a PASS. */
+/**
+ * Writes results as JUnit XML, so that a CI shows a failure exactly if the answer is not a PASS. The format
+ * has no specification, so this follows what its readers need:
+ *
+ *     dorny/test-reporter   throws if a failure has no body, and shows NaN for a missing time
+ *     Jenkins               takes a dot in a classname for the end of a Java package
+ */
 
+import { compact } from "es-toolkit";
+
+import { quorateVersion } from "#traces/util/version.ts";
 import { decide } from "./decide.ts";
-import { formatJunit, type JunitCase } from "./junit-xml.ts";
 import type { PropertyResult } from "./result.ts";
 
 /** The results that make one answer. */
@@ -25,18 +33,58 @@ export interface WordedResult extends PropertyResult {
   readonly output?: string;
 }
 
-/** One search decides several properties, so only the whole command has a time. */
-export function formatResultsAsJunit(groups: readonly ResultGroup[], seconds: number): string {
-  return formatJunit([{ name: "quorate", seconds, cases: groups.flatMap(listCases) }]);
+interface TestCase {
+  readonly label: string;
+  readonly result: WordedResult;
+  readonly outcome: "success" | "failure" | "skipped";
 }
 
-function listCases({ label, results, named, success }: ResultGroup): JunitCase[] {
+/** One search decides several properties, so only the whole command has a time. */
+export function formatResultsAsJunit(groups: readonly ResultGroup[], seconds: number): string {
+  const cases = groups.flatMap(listCases);
+  const count = (wanted: TestCase["outcome"]) =>
+    cases.filter(({ outcome }) => outcome === wanted).length;
+  const counts = `tests="${cases.length}" failures="${count("failure")}" errors="0"`;
+  return [
+    '<?xml version="1.0" encoding="UTF-8"?>',
+    `<testsuites ${counts} ${formatTime(seconds)}>`,
+    `  <testsuite name="quorate" ${counts} skipped="${count("skipped")}" ${formatTime(seconds)}>`,
+    `    <properties><property name="quorateVersion" value="${quorateVersion}"/></properties>`,
+    ...cases.flatMap(formatCase),
+    "  </testsuite>",
+    "</testsuites>\n",
+  ].join("\n");
+}
+
+function listCases({ label, results, named, success }: ResultGroup): TestCase[] {
   const { objections } = decide(results, named);
-  return results.map((result): JunitCase => {
-    const { property, title = property, verdict, message, details = message, output = "" } = result;
-    const common = { classname: label, name: title, output };
-    if (objections.includes(result))
-      return { ...common, outcome: { kind: "failure", message, details } };
-    return verdict === success ? common : { ...common, outcome: { kind: "skipped", message } };
+  return results.map((result) => {
+    if (objections.includes(result)) return { label, result, outcome: "failure" };
+    return { label, result, outcome: result.verdict === success ? "success" : "skipped" };
   });
 }
+
+function formatCase({ label, result, outcome }: TestCase): string[] {
+  const { property, title = property, message, details, output } = result;
+  const classname = escapeAttribute(label.replaceAll(".", "_"));
+  const attribute = `message="${escapeAttribute(message)}"`;
+  return compact([
+    `    <testcase classname="${classname}" name="${escapeAttribute(title)}" ${formatTime(0)}>`,
+    outcome === "skipped" && `      <skipped ${attribute}/>`,
+    outcome === "failure" &&
+      `      <failure ${attribute}>${escapeText(details || message)}</failure>`,
+    output && `      <system-out>${escapeText(output)}</system-out>`,
+    "    </testcase>",
+  ]);
+}
+
+const formatTime = (seconds: number): string => `time="${seconds.toFixed(3)}"`;
+
+/** Characters that XML 1.0 forbids even when escaped are replaced with "?". */
+const escapeText = (text: string): string =>
+  text
+    .replaceAll(/[^\t\n\r\u0020-\ud7ff\ue000-\ufffd\u{10000}-\u{10ffff}]/gu, "?")
+    .replaceAll(/[&<>"\t\r]/g, (character) => `&#${character.charCodeAt(0)};`);
+
+/** A parser would turn a plain newline in an attribute into a space. */
+const escapeAttribute = (text: string): string => escapeText(text).replaceAll("\n", "&#10;");

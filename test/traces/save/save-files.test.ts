@@ -8,17 +8,22 @@ import { describe, expect, test } from "vitest";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { serializeQuorateDocument } from "#traces/format/write.ts";
 import { classifyDestination, parseDestination } from "#traces/save/destination.ts";
-import { formatJunit } from "#checker/answer/junit-xml.ts";
+import { formatResultsAsJunit } from "#checker/answer/junit.ts";
 import { OutputFolder } from "#traces/save/output-folder.ts";
 import { removeOwnFile, saveFile, saveFiles } from "#traces/save/save-files.ts";
 
 const read = (...path: string[]) => readFileSync(join(...path), "utf8");
 const page = (text: string) => `<!doctype html><p>${text}</p>\n`;
 
+function junit(label: string): string {
+  const results = [{ property: "NoPanic", verdict: "holds", message: "" }] as const;
+  return formatResultsAsJunit([{ label, results, success: "holds" }], 1);
+}
+
 describe.for([
   ["a document", (name: string) => serializeQuorateDocument({ format: "quorate-scenario", name })],
   ["a page", page],
-  ["JUnit", (name: string) => formatJunit([{ name, seconds: 1, cases: [] }])],
+  ["JUnit", junit],
   [
     "ITF",
     (name: string) => `{"#meta":{"format":"ITF","quorateVersion":"1.3.0","source":"${name}"}}\n`,
