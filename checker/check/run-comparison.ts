@@ -12,7 +12,7 @@ import { runWithoutCoverage } from "#checker/variants/coverage/coverage.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { withSizes } from "./bounds.ts";
 import { listBounds } from "./list-bounds.ts";
-import { describeDifference } from "./report/comparison.ts";
+import { describeMeasuredDifference } from "./report/comparison.ts";
 import type { Result } from "./result.ts";
 import type { Task } from "./task.ts";
 
@@ -58,7 +58,7 @@ export async function runComparison(
     comparison,
   } as const;
   if (example === undefined) return [result];
-  const reason = `${describeDifference(example.difference, "this run, ")}; ${example.trace.reason}`;
+  const reason = `${describeMeasuredDifference(example.difference, "this run, ")}; ${example.trace.reason}`;
   return [{ ...result, trace: { ...example.trace, reason } }];
 }
 

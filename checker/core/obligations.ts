@@ -38,7 +38,7 @@ import {
   doubt,
   refute,
   type Confirmation,
-  type Execution,
+  type ModelExecution,
   type Obligation,
   type Ruling,
 } from "./judge/ruling.ts";
@@ -48,7 +48,7 @@ import { dependsOnFairTimeouts, findProgressProperty } from "./properties/proper
 import { recoveryGoals } from "./properties/recovery.ts";
 
 /** Returns the confirmation if it has no obligation or a search shows the obligation, and otherwise an objection. */
-export function searchObligation(execution: Execution, confirmation: Confirmation): Ruling {
+export function searchObligation(execution: ModelExecution, confirmation: Confirmation): Ruling {
   const { claim, obligation } = confirmation;
   if (obligation === undefined) return confirmation;
 
@@ -68,16 +68,17 @@ function describeRefutation({ kind, goal, property }: TraceClaim): string {
   return `the ${kind === "lasso" ? "cycle" : "execution"} does not violate ${property}`;
 }
 
-const searches: Record<Obligation, (execution: Execution, claim: TraceClaim) => SearchAnswer> = {
-  goalIsUnreachable: showGoalIsUnreachable,
-  leaderIsUnreachable: showLeaderIsUnreachable,
-  leaderIsUnstable: showLeaderIsUnstable,
-  clusterHadSettled: (execution) => showSettledBeforeWrite(execution, flagSettledStates),
-  leaderWasStable: (execution) => showSettledBeforeWrite(execution, flagStableSettledStates),
-};
+const searches: Record<Obligation, (execution: ModelExecution, claim: TraceClaim) => SearchAnswer> =
+  {
+    goalIsUnreachable: showGoalIsUnreachable,
+    leaderIsUnreachable: showLeaderIsUnreachable,
+    leaderIsUnstable: showLeaderIsUnstable,
+    clusterHadSettled: (execution) => showSettledBeforeWrite(execution, flagSettledStates),
+    leaderWasStable: (execution) => showSettledBeforeWrite(execution, flagStableSettledStates),
+  };
 
 /** Shows that the cluster cannot recover from the state in which the trace's faults stop. */
-function showGoalIsUnreachable({ setup, path }: Execution, claim: TraceClaim): SearchAnswer {
+function showGoalIsUnreachable({ setup, path }: ModelExecution, claim: TraceClaim): SearchAnswer {
   const goal = recoveryGoals.find(({ name }) => name === claim.goal)!;
   const { outcome } = searchWayOut(setup, path.steps[claim.step! - 1]!.after.localStates, goal);
   if (outcome === "undecided") return "undecided";
@@ -85,7 +86,7 @@ function showGoalIsUnreachable({ setup, path }: Execution, claim: TraceClaim): S
 }
 
 /** Shows that no stable leader can follow the trace without a new fault. Restarts and heals may occur. */
-function showLeaderIsUnreachable({ setup, path }: Execution, claim: TraceClaim): SearchAnswer {
+function showLeaderIsUnreachable({ setup, path }: ModelExecution, claim: TraceClaim): SearchAnswer {
   return searchFrom(setup, [path.state], edgeLabelFlags.fault, (explored) => {
     if (startsWithoutWayToLeader(prepare(explored, setup, claim))) return "shown";
 
@@ -98,7 +99,7 @@ function showLeaderIsUnreachable({ setup, path }: Execution, claim: TraceClaim):
 }
 
 /** Shows that the cluster can go on forever without a stable leader, even without faults and repairs. */
-function showLeaderIsUnstable({ setup, path }: Execution, claim: TraceClaim): SearchAnswer {
+function showLeaderIsUnstable({ setup, path }: ModelExecution, claim: TraceClaim): SearchAnswer {
   const collisions = stopsColliding(setup, claim) ? edgeLabelFlags.collision : 0;
   return searchFrom(setup, [path.state], faultOrRepairLabels | collisions, (explored) => {
     const longest = findLongestPath(prepare(explored, setup, claim), timeToStableLeader);
@@ -119,7 +120,7 @@ const prepare = (explored: ClusterSearchResult, setup: ModelSetup, claim: TraceC
  * Any state between the last disturbance and the write may be the settled one.
  */
 function showSettledBeforeWrite(
-  { setup, path: { states, steps } }: Execution,
+  { setup, path: { states, steps } }: ModelExecution,
   flagStates: typeof flagSettledStates,
 ): SearchAnswer {
   const write = steps.findLastIndex(({ action }) => action.kind === "propose");

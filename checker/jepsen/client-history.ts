@@ -9,7 +9,7 @@
  */
 
 import type { ClientOperation, DataTypeName } from "./schema.ts";
-import { err, type Result } from "#traces/util/result.ts";
+import { err, type Fallible } from "#traces/util/result.ts";
 import { formatArgument } from "./arguments.ts";
 import { selectEventParser } from "./client-events.ts";
 import { ClientHistoryError, parseEdnValue } from "./edn.ts";
@@ -49,7 +49,7 @@ export function parseClientHistory(
   file: string,
   text: string,
   options: HistoryReadingOptions = {},
-): Result<ClientHistory> {
+): Fallible<ClientHistory> {
   const parse = selectEventParser(text);
   if (parse === null) return err(`${file}: expected a Jepsen history in EDN, JSON or text.`);
   const memory = new MemoryGuard(file);

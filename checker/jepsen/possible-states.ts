@@ -10,7 +10,7 @@ import type { ClientOperation } from "./schema.ts";
 import type { Configuration } from "./configurations.ts";
 import type { SearchHints } from "./data-types.ts";
 import type { KeyHistory } from "./key-history.ts";
-import { LinearizationSearch, type Effort, type SearchOptions } from "./search.ts";
+import { LinearizationSearch, type Effort, type LinearizationOptions } from "./search.ts";
 
 const maxPossibleStates = 10;
 
@@ -23,7 +23,7 @@ export class PossibleStatesSearch extends LinearizationSearch {
   constructor(
     history: KeyHistory,
     effort: Effort,
-    options: SearchOptions,
+    options: LinearizationOptions,
     wildcard: ClientOperation,
   ) {
     super(history, effort, { ...options, wildcard });

@@ -26,7 +26,7 @@ export interface Effort {
   stopReason: StopReason | null;
 }
 
-export interface SearchOptions extends ExtensionOptions {
+export interface LinearizationOptions extends ExtensionOptions {
   /** How many operations the search backtracks before it spends an indeterminate one. */
   readonly backtrackDistance: number;
 }
@@ -51,7 +51,7 @@ export class LinearizationSearch {
   constructor(
     protected readonly history: KeyHistory,
     private readonly effort: Effort,
-    readonly options: SearchOptions,
+    readonly options: LinearizationOptions,
   ) {
     this.#extender = new Extender(history, options);
     this.#choices.push([this.#extender.createInitial()].values(), 0);

@@ -6,7 +6,7 @@ import type { Answer } from "#checker/answer/decide.ts";
 import {
   checkOptionSchemas,
   flagNames,
-  type CheckOptions as QuestionOptions,
+  type QuestionOptions,
 } from "#checker/check/check-options.ts";
 import { findFatalError, selectForEachProperty } from "#checker/check/culprits.ts";
 import { computeDeadlineMs } from "#checker/check/executors/default-limits.ts";
@@ -14,7 +14,7 @@ import { createLocalExecutor } from "#checker/check/executors/this-thread.ts";
 import { planCheck } from "#checker/check/plan.ts";
 import { createQuestion } from "#checker/check/question.ts";
 import { listSearchResults, summarizeRow } from "#checker/check/report/json.ts";
-import type { RowSummary, SearchResult } from "#checker/check/report/schema.ts";
+import type { RowSummary, ReportedResult } from "#checker/check/report/schema.ts";
 import type { Row } from "#checker/check/result.ts";
 import { runCheck } from "#checker/check/run-plan.ts";
 import { retryWithShortestTimeout } from "#checker/check/shorter-timeout.ts";
@@ -64,7 +64,7 @@ export interface CheckResult {
   /** The number of states that were searched exhaustively. */
   readonly states: number;
   /** @experimental The result of each property in each search. */
-  readonly results: readonly SearchResult[];
+  readonly results: readonly ReportedResult[];
 }
 
 /**

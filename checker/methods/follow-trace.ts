@@ -28,7 +28,7 @@ import {
 import { isJsonEqual } from "#traces/util/json-diff.ts";
 
 /** What a trace says about its steps. */
-export type TraceClaim = Pick<Trace, "claim" | "reason">;
+export type ClaimWithReason = Pick<Trace, "claim" | "reason">;
 
 type Members = Trace["members"];
 
@@ -41,7 +41,7 @@ export interface FollowedTrace {
   /** For each step of the trace, the index of its match in `path`, or null if it has none. */
   readonly positions: readonly (number | null)[];
   /** Turns the path, or its first `length` steps, into a trace. */
-  readonly record: (claim: TraceClaim, length?: number) => Trace;
+  readonly record: (claim: ClaimWithReason, length?: number) => Trace;
 }
 
 /** Messages can circulate without end, so only this many steps are added to unblock one action. */
@@ -73,7 +73,7 @@ export function followTrace(
     return taken.length > 0 ? path.steps.length - 1 : null;
   });
 
-  const record = ({ claim, reason }: TraceClaim, length?: number): Trace =>
+  const record = ({ claim, reason }: ClaimWithReason, length?: number): Trace =>
     recordTrace({ ...setup, claim, reason }, machine, path.steps.slice(0, length));
   return { setup, cluster, path, positions, record };
 }

@@ -21,7 +21,7 @@ import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
 import { stepNode } from "#model/raft/step.ts";
 import type { Writable } from "#model/raft/update.ts";
-import { createCluster } from "#model/reductions/compose.ts";
+import { createReducedCluster } from "#model/reductions/compose.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { recordTrace } from "#traces/format/record.ts";
 import { followStep, type RunStep } from "./follow-step.ts";
@@ -41,9 +41,9 @@ export interface FollowedRun {
 /** Takes the steps of a run, up to the first one that the bounds of the model forbid. */
 export function followRun(start: ModelSetup, steps: readonly RunStep[]): FollowedRun {
   const setup = allowFaults(start, steps);
-  const cluster = createCluster(setup, stepNode);
+  const cluster = createReducedCluster(setup, stepNode);
   // To list a crash, the model tries out a module's restarts. That is slow, and most steps can do without it.
-  const faultless = createCluster(
+  const faultless = createReducedCluster(
     { ...setup, scenario: { ...setup.scenario, targets: [] } },
     stepNode,
   );

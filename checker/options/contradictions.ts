@@ -59,7 +59,7 @@ function* checkSupport(member: InitialMemberSpec, { members }: Cluster) {
   }
 
   // Entries of the current term may have arrived after the vote.
-  const hasLogOfVote = lastTermOf(member) < term;
+  const hasLogOfVote = lastGivenTermOf(member) < term;
   if (candidate?.term === term && hasLogOfVote && isAhead(member, candidate))
     yield `${name} has voted for ${candidate.name}, whose log is behind its own`;
 }
@@ -103,8 +103,8 @@ const hasCommittedEntries = (holder: WithLog, committer: InitialMemberSpec): boo
 
 /** Tests whether the first log is more up to date than the second (Raft §5.4.1). */
 function isAhead(a: WithLog, b: WithLog): boolean {
-  if (lastTermOf(a) !== lastTermOf(b)) return lastTermOf(a) > lastTermOf(b);
-  return lastIndexOf(a) > lastIndexOf(b);
+  if (lastGivenTermOf(a) !== lastGivenTermOf(b)) return lastGivenTermOf(a) > lastGivenTermOf(b);
+  return lastGivenIndexOf(a) > lastGivenIndexOf(b);
 }
 
 /** A scenario writes a log as runs of entries that share a term. `last` is the index at which a run ends. */
@@ -112,5 +112,5 @@ interface WithLog {
   readonly log: readonly { readonly term: number; readonly last: number }[];
 }
 
-export const lastIndexOf = ({ log }: WithLog): number => log.at(-1)?.last ?? 0;
-const lastTermOf = ({ log }: WithLog): number => log.at(-1)?.term ?? 0;
+export const lastGivenIndexOf = ({ log }: WithLog): number => log.at(-1)?.last ?? 0;
+const lastGivenTermOf = ({ log }: WithLog): number => log.at(-1)?.term ?? 0;

@@ -23,7 +23,7 @@ import {
   applyConfChange,
   isChangeValid,
   isConfChangeInEffect,
-  membershipAt,
+  logMembershipAt,
 } from "#model/raft/membership.ts";
 import type { Membership } from "#model/raft/node.ts";
 import { allowsJointChanges } from "#model/raft/rules.ts";
@@ -171,7 +171,7 @@ export function rejectImpossibleChanges({ variant, scenario }: ModelSetup): void
 function findChangeProblem(setup: ModelSetup): string | null {
   const { log } = maxBy(listInitialMembers(setup), ({ node }) => lastIndex(node.log))!.node;
   const changes = listScenarioConfChanges(setup.scenario, resolveSetupRules(setup));
-  let membership = membershipAt(log, lastIndex(log))!;
+  let membership = logMembershipAt(log, lastIndex(log))!;
   for (const [i, change] of changes.entries()) {
     if (membership.outgoing?.autoLeave)
       membership = applyConfChange(membership, { kind: "leaveJoint" });

@@ -14,7 +14,7 @@ import type { ScenarioFileMember } from "#traces/format/input-files.ts";
 import { toScenarioFile } from "#traces/format/scenario-file.ts";
 import { pickDefined } from "#traces/util/pick-defined.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import { lastIndexOf, listContradictions } from "./contradictions.ts";
+import { lastGivenIndexOf, listContradictions } from "./contradictions.ts";
 import { parseScenarioDocument } from "./scenario-files.ts";
 
 type Member = Draft<ScenarioFileMember>;
@@ -62,7 +62,7 @@ export function changeInitialState(
 /** Lists the values from which a user would start, for an error message. */
 export function listTermsAndIndexes(cluster: readonly ScenarioFileMember[]): string[] {
   return cluster.map(
-    (each) => `  ${each.name}.term=${each.term} ${each.name}.index=${lastIndexOf(each)}`,
+    (each) => `  ${each.name}.term=${each.term} ${each.name}.index=${lastGivenIndexOf(each)}`,
   );
 }
 
@@ -127,14 +127,14 @@ function resetLeadership(member: Member): void {
 
 /** Cuts a log short, or extends it as the longest log that begins with it does. */
 function setLastIndex(member: Member, index: number, cluster: readonly Member[]): void {
-  const end = lastIndexOf(member);
+  const end = lastGivenIndexOf(member);
   const extensions = cluster.filter((other) => termInSpec(other, end) === termInSpec(member, end));
-  const longest = maxBy(extensions, lastIndexOf) ?? member;
+  const longest = maxBy(extensions, lastGivenIndexOf) ?? member;
   // Beyond the end of every log, the last term goes on.
   const term = termInSpec(longest, index) ?? longest.log.at(-1)?.term ?? member.term;
 
   member.log = longest.log.filter(({ last }) => last <= index);
-  if (lastIndexOf(member) < index) member.log.push({ term, last: index });
+  if (lastGivenIndexOf(member) < index) member.log.push({ term, last: index });
   setCommit(member, Math.min(member.commit ?? 0, index));
 }
 

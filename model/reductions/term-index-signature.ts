@@ -18,7 +18,7 @@ import { listOwnNumbers } from "#model/cluster/keys/numbered-fields.ts";
 import type { Member } from "#model/cluster/member.ts";
 import { memoizeByInterned } from "#model/memoize.ts";
 import { noTerm } from "#model/raft/ids.ts";
-import { lastIndex, termAt } from "#model/raft/log.ts";
+import { lastIndex, logTermAt } from "#model/raft/log.ts";
 import type { Message } from "#model/raft/message.ts";
 import type { LogEntryRun, NodeState, PeerProgress } from "#model/raft/node.ts";
 
@@ -132,7 +132,7 @@ function computeNodeSignature(node: NodeState, abstractsCommits: boolean): TermI
 
 /** Tests whether the member is a leader that has committed an entry of its own term. */
 export const committedEntryInCurrentTerm = ({ role, log, commit, term }: NodeState): boolean =>
-  role === "leader" && termAt(log, commit) === term;
+  role === "leader" && logTermAt(log, commit) === term;
 
 /** Listing this among `appends` keeps all commit indexes, because such an append would read them all. */
 export const appendFromStart = 0;

@@ -24,7 +24,7 @@ import {
   type RaftHandlerContext,
   type RaftStepResult,
 } from "#model/raft/inputs.ts";
-import { lastIndex, termAt } from "#model/raft/log.ts";
+import { lastIndex, logTermAt } from "#model/raft/log.ts";
 import { compactLog, membershipLogFields, membershipOf, votersOf } from "#model/raft/membership.ts";
 import { createMessage, buildSnapshotMessageFields, type Message } from "#model/raft/message.ts";
 import type {
@@ -573,7 +573,7 @@ function formatMembership(membership: Membership = { voters: [], learners: [] })
 const formatEntries = (log: RaftLog): readonly string[] =>
   Array.from({ length: lastIndex(log) - log.base.last }, (_, offset) => {
     const index = asLogIndex(log.base.last + 1 + offset);
-    return `${termAt(log, index)}/${index}`;
+    return `${logTermAt(log, index)}/${index}`;
   });
 
 function formatLog(log: RaftLog): readonly string[] {

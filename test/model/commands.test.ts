@@ -11,7 +11,7 @@ import { resolveModelOptions } from "#checker/options/setup.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import { asLogIndex } from "#model/raft/ids.ts";
 import { withTimeoutDraws, type InputWithoutTimeoutDraws } from "#model/raft/inputs.ts";
-import { termAt } from "#model/raft/log.ts";
+import { logTermAt } from "#model/raft/log.ts";
 import type { Message } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import { stepNodeUnfrozen } from "#model/raft/step.ts";
@@ -44,7 +44,7 @@ function record(
     leadersByTerm.set(term, id);
   }
   for (const i of range(commit)) {
-    const entryTerm = termAt(log, asLogIndex(i + 1));
+    const entryTerm = logTermAt(log, asLogIndex(i + 1));
     expect((committedTerms[i] ??= entryTerm), `entry ${i + 1} was replaced`).toBe(entryTerm);
   }
 }

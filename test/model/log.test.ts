@@ -37,13 +37,13 @@ const logOf = ({ base, terms }: ListLog): RaftLog => ({
 });
 
 const termsAfter = (log: RaftLog, after: LogIndex): readonly Term[] =>
-  expandEntryTerms(logs.entriesAfter(log, after), after);
+  expandEntryTerms(logs.runsAfter(log, after), after);
 
 test("a run-length encoded log has the same terms as a list", async (context) => {
   const property = fc.property(listLogs, fc.nat({ max: 14 }), (list, index) => {
     const log = logOf(list);
     const expected = index < list.base ? 0 : (list.terms[index - list.base] ?? 0);
-    expect(logs.termAt(log, asLogIndex(index))).toBe(expected);
+    expect(logs.logTermAt(log, asLogIndex(index))).toBe(expected);
     expect(logs.lastIndex(log)).toBe(list.base + list.terms.length - 1);
     expect(logs.lastTerm(log)).toBe(list.terms.at(-1));
     const from = Math.max(index, list.base);
@@ -57,7 +57,7 @@ test("truncating and appending give the same results as on a list", async (conte
   const property = fc.property(listLogs, keptCounts, addedCounts, (list, kept, addedCount) => {
     const log = logOf(list);
     const to = asLogIndex(list.base + Math.min(kept, list.terms.length - 1));
-    const truncated = logs.truncateLog(log, to);
+    const truncated = logs.truncateAfter(log, to);
     const terms = list.terms.slice(0, to - list.base + 1);
     expect(truncated).toStrictEqual(logOf({ ...list, terms }));
     const added = Array.from({ length: addedCount }, () => terms.at(-1) ?? 0);
@@ -113,7 +113,7 @@ test("entriesAfter returns the runs after an index, even if the index is at a ru
     [5, [second]],
     [6, []],
   ] as const) {
-    expect(logs.entriesAfter(log, asLogIndex(after)), String(after)).toStrictEqual(runs);
+    expect(logs.runsAfter(log, asLogIndex(after)), String(after)).toStrictEqual(runs);
   }
 });
 

@@ -8,7 +8,7 @@ import { stripVTControlCharacters } from "node:util";
 import { inputLimits } from "#traces/util/input-limits.ts";
 import { readText, type FileChunks } from "./text.ts";
 
-export interface Row {
+export interface TextRow {
   /** Without the line break, and as {@link toPlainText} leaves it. It may keep a whole chunk of the file in memory. */
   readonly text: string;
   /** One-based. */
@@ -27,10 +27,10 @@ const lineBreak = /\r{0,2}\n|\r/;
  *
  * @throws Error as {@link readText} does.
  */
-export async function readRows(chunks: FileChunks, onRow: (row: Row) => void): Promise<void> {
+export async function readRows(chunks: FileChunks, onRow: (row: TextRow) => void): Promise<void> {
   let number = 1;
   let unfinished = "";
-  function endRow(rest: string, end: Row["end"]): void {
+  function endRow(rest: string, end: TextRow["end"]): void {
     let text = unfinished + rest;
     unfinished = "";
     for (; text.length > maxLength; text = text.slice(maxLength))

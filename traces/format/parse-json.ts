@@ -4,7 +4,7 @@ import { attempt, lowerCase } from "es-toolkit";
 import { printParseErrorCode, visit, type JSONVisitor } from "jsonc-parser";
 
 import { inputLimits } from "#traces/util/input-limits.ts";
-import { err, type Result } from "#traces/util/result.ts";
+import { err, type Fallible } from "#traces/util/result.ts";
 import { formatValueForError } from "#traces/util/format-value.ts";
 import { stripLeadingDot, formatJsonPathSegment } from "#traces/util/json-diff.ts";
 
@@ -14,7 +14,7 @@ const maxDepth = inputLimits.depth;
  * Parses JSON text, ignoring a leading byte order mark. Returns a one-line error if the text is
  * invalid or if {@link findJsonDepthOrProtoKeyError} rejects it.
  */
-export function parseJson(text: string): Result<unknown> {
+export function parseJson(text: string): Fallible<unknown> {
   const json = stripByteOrderMark(text);
   if (json.trim() === "") return err("invalid JSON: the input is empty.");
   try {

@@ -1,5 +1,5 @@
 import { escapeUntrustedText } from "./escape.ts";
-import type { Result } from "./result.ts";
+import type { Fallible } from "./result.ts";
 
 export type UserFileKind =
   "JSON variant" | "variant module" | "property file" | "scenario" | "history";
@@ -35,7 +35,7 @@ export function loadUserFile<Value>(kind: UserFileKind, load: () => Value): Valu
  *
  * @throws UsageError, prefixed with `where`, if the result is an error.
  */
-export function unwrapOrThrowUsageError<Value>(result: Result<Value>, where?: string): Value {
+export function unwrapOrThrowUsageError<Value>(result: Fallible<Value>, where?: string): Value {
   if (!result.ok)
     throw new UsageError(where === undefined ? result.error : `${where}: ${result.error}`);
   return result.value;

@@ -17,7 +17,7 @@ export interface Reaction extends Outcome {
   readonly after: SavedState;
 }
 
-export interface Difference {
+export interface RunDifference {
   /** The position of the step among those of the first run, from 1. It is 0 for the start. */
   readonly step: number;
   /** What the first run did there. It is undefined if the second could not take the step. */
@@ -39,18 +39,18 @@ export function listReactions({ start, steps }: RunRecord): Reaction[][] {
 }
 
 /** Returns the first place where a replay differs from a run, or null. */
-export const findDifference = (first: RunRecord, second: RunRecord): Difference | null =>
+export const findDifference = (first: RunRecord, second: RunRecord): RunDifference | null =>
   compareRuns(first, second, (a, b) => compareMembers(a, b) ?? compareClients(a, b));
 
 /** Like {@link findDifference}, but ignores what clients were told, on which no later step depends. */
-export const findDetour = (first: RunRecord, second: RunRecord): Difference | null =>
+export const findDetour = (first: RunRecord, second: RunRecord): RunDifference | null =>
   compareRuns(first, second, compareMembers);
 
 function compareRuns(
   first: RunRecord,
   second: RunRecord,
   compare: (then: Reaction, now: Reaction) => string | null,
-): Difference | null {
+): RunDifference | null {
   const repeated = new Map(
     listReactions(second).map((reactions, i) => [second.steps[i - 1]?.id, reactions]),
   );

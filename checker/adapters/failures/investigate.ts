@@ -4,7 +4,7 @@
  */
 
 import type { Hello } from "#checker/adapters/protocol/schema.ts";
-import type { Violation } from "#checker/adapters/run/properties.ts";
+import type { RunViolation } from "#checker/adapters/run/properties.ts";
 import type { Run } from "#checker/adapters/run/run.ts";
 import type { Schedule } from "#checker/adapters/run/schedule.ts";
 import { findDifference } from "./differences.ts";
@@ -25,7 +25,7 @@ export interface Failure {
   readonly foundAfter: number;
 }
 
-export const violationOf = ({ run }: Failure): Violation => run.violation!;
+export const violationOf = ({ run }: Failure): RunViolation => run.violation!;
 export const isConfirmed = ({ replays }: Failure): boolean => replays.reproduced > 0;
 
 /**
@@ -55,7 +55,7 @@ export const maySendAhead = ({ clusters, deterministic }: Hello): boolean =>
 /** A process that dies ends all of its runs, and may have died of what earlier ones left. So a death is repeated alone. */
 export function adaptOptions<Options extends ReplayOptions>(
   options: Options,
-  { death, isStuck }: Violation,
+  { death, isStuck }: RunViolation,
   isHasty = false,
 ): Options {
   if (isStuck) return { ...options, sendsAhead: maySendAhead(options.hello) };

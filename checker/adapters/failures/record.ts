@@ -3,7 +3,7 @@
 import { clamp, groupBy, isEqual, omitBy, pick, sortBy } from "es-toolkit";
 
 import type { MemberState } from "#checker/adapters/run/member-state.ts";
-import type { Message } from "#checker/adapters/run/network.ts";
+import type { RunMessage } from "#checker/adapters/run/network.ts";
 import type { Observation, RecoveryRecord, Run } from "#checker/adapters/run/run.ts";
 import type { Step } from "#checker/adapters/run/schedule.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
@@ -42,9 +42,9 @@ function recordStep(step: Step, observations: readonly Observation[], run: Run):
   return { id, op, member, seed, arg, message, outcomes };
 }
 
-const nameOf = (message: Message) => pick(message, ["from", "type", "cause", "nth"]);
+const nameOf = (message: RunMessage) => pick(message, ["from", "type", "cause", "nth"]);
 
-const noteOf = ({ note }: Pick<Message, "note">): string | undefined =>
+const noteOf = ({ note }: Pick<RunMessage, "note">): string | undefined =>
   note ? toPlainLine(note) : undefined;
 
 /** Merges the answers that each member gave within one step. */

@@ -9,7 +9,7 @@ import { LimitReachedError } from "#checker/core/explore/limits.ts";
 import { removeBlocks, removeTerms, type Shrinkable } from "#checker/methods/delta-debugging.ts";
 import { covers, identifyRun } from "./identity.ts";
 import type { Replayer } from "./replayer.ts";
-import { listShorterTicks, listSimplifications, renumberSteps } from "./simplifications.ts";
+import { listShorterTicks, listSimplerSchedules, renumberSteps } from "./simplifications.ts";
 
 export interface ShrinkOptions {
   /** The numbers of voters that the cluster may have. */
@@ -56,7 +56,7 @@ class Shrinker {
     let before: Run;
     do {
       before = this.best;
-      await this.#simplify((schedule) => listSimplifications(schedule, this.options.sizes));
+      await this.#simplify((schedule) => listSimplerSchedules(schedule, this.options.sizes));
       for (let size = exact.listSteps().length >> 1; size > 4; size >>= 1)
         await removeBlocks(exact, size, size);
       await removeBlocks(exact, 1, 1);

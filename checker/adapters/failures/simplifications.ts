@@ -17,7 +17,7 @@ const unusedWrite = 100_000;
  *
  * @param sizes - The numbers of voters that the cluster may have.
  */
-export const listSimplifications = (schedule: Schedule, sizes: readonly number[]): Schedule[] => [
+export const listSimplerSchedules = (schedule: Schedule, sizes: readonly number[]): Schedule[] => [
   ...listSimplerRecoveries(schedule),
   ...listWithoutOneOp(schedule),
   ...listSmallerClusters(schedule, sizes),

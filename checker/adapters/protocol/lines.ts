@@ -11,7 +11,7 @@ import {
   helloSchema,
   protocolVersion,
   resetAnswerSchema,
-  type Answer,
+  type AdapterAnswer,
   type Command,
 } from "./schema.ts";
 
@@ -51,7 +51,7 @@ export function parseAnswer(line: string, command: Command): object {
   if (problem !== null) throw createAnswerError(command, `${problem} ${advise(command, line)}`);
   if (command.op === "hello" || command.op === "reset") return answer as object;
 
-  const { sent, first, log } = answer as Answer;
+  const { sent, first, log } = answer as AdapterAnswer;
   if (first && log && !Number.isSafeInteger(first + log.length))
     throw createAnswerError(command, `first: expected a log that ends before 2^53, got ${first}.`);
   if (sent?.length)

@@ -255,7 +255,7 @@ export const answerSchema = Type.Object({
   note: optional(textSchema, "Anything else about its state, such as what its storage holds"),
   panic: panicField,
 });
-export type Answer = InferReadonly<typeof answerSchema>;
+export type AdapterAnswer = InferReadonly<typeof answerSchema>;
 
 /** The published form, traces/schema/adapter.json. A line must match one of its definitions. */
 export const protocolSchema = {

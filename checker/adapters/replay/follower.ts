@@ -14,7 +14,7 @@ import type { Reaction } from "#checker/adapters/failures/differences.ts";
 import type { SavedStep } from "#checker/adapters/failures/saved-run.ts";
 import { drawSeed } from "#checker/adapters/run/calm-cluster.ts";
 import { lastIndexOf } from "#checker/adapters/run/member-state.ts";
-import type { Message } from "#checker/adapters/run/network.ts";
+import type { RunMessage } from "#checker/adapters/run/network.ts";
 import type { MessageName, StepOp } from "#checker/adapters/run/schedule.ts";
 import type { Nemesis } from "#checker/adapters/search/nemesis.ts";
 import { rarely, sometimes, usually } from "#checker/methods/random.ts";
@@ -115,13 +115,14 @@ export class Follower {
     return this.nemesis.run.act(op, member, drawSeed(this.nemesis.random), arg);
   }
 
-  #deliver(message: Message): Promise<void> {
+  #deliver(message: RunMessage): Promise<void> {
     return this.nemesis.run.deliver(message, drawSeed(this.nemesis.random));
   }
 
-  #deliverInOrder(message: Message): Promise<void> {
+  #deliverInOrder(message: RunMessage): Promise<void> {
     const { run, isStream } = this.nemesis;
-    const isOnLink = ({ from, to }: Message): boolean => from === message.from && to === message.to;
+    const isOnLink = ({ from, to }: RunMessage): boolean =>
+      from === message.from && to === message.to;
     return this.#deliver(isStream ? run.network.inFlight.find(isOnLink)! : message);
   }
 

@@ -11,7 +11,7 @@ import { maxBy, noop, range } from "es-toolkit";
 import {
   findDetour,
   findDifference,
-  type Difference,
+  type RunDifference,
 } from "#checker/adapters/failures/differences.ts";
 import { identifySavedRun } from "#checker/adapters/failures/identity.ts";
 import {
@@ -54,7 +54,7 @@ export interface Trial {
   /** The replays of the saved steps. */
   readonly runs: Run[];
   /** Where the replay that has got furthest differs from the saved run. */
-  difference: Difference | null;
+  difference: RunDifference | null;
   /** The size of the search near the saved run. */
   nearbySteps: number;
   finding: ReplayFinding;
@@ -63,7 +63,7 @@ export interface Trial {
 export type ReplayFinding =
   | { readonly kind: "gone" | "skipped" | "stopped" | "excused" }
   | { readonly kind: "failed" | "failedNearby" | "suspectedNearby"; readonly failure: Failure }
-  | { readonly kind: "strayed"; readonly detour: Difference }
+  | { readonly kind: "strayed"; readonly detour: RunDifference }
   | { readonly kind: "notChecked"; readonly reason: string }
   | { readonly kind: "rare"; readonly replays: Replays };
 
@@ -167,7 +167,7 @@ function selectFailure(saved: SavedRun, runs: readonly Run[]): Failure | null {
 }
 
 /** A library with threads may go another way in some replays only. */
-const selectLatest = (differences: readonly (Difference | null)[]): Difference | null =>
+const selectLatest = (differences: readonly (RunDifference | null)[]): RunDifference | null =>
   maxBy(differences, (difference) => difference?.step ?? Infinity) ?? null;
 
 async function shrinkAgain(failure: Failure, options: SavedRunOptions): Promise<void> {
@@ -249,7 +249,7 @@ function planNearbySearch(saved: SavedRun, options: SavedRunOptions, trial: Tria
 
 /** Tests whether the first step that goes differently can be the one in which the library used to go wrong. */
 function isAtFault(
-  { step, reaction }: Difference,
+  { step, reaction }: RunDifference,
   saved: SavedRun,
   neighborhood: Neighborhood,
 ): boolean {

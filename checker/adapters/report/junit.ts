@@ -11,7 +11,7 @@ import {
   describeKnown,
   describeSearch,
   formatReplayCommand,
-  stateHeadline,
+  stateTestHeadline,
 } from "./wording.ts";
 
 const success = "none found";
@@ -22,7 +22,7 @@ export function formatTestJunit(report: TestReport, runs: readonly SavedRun[]): 
   const results = [
     {
       ...search!,
-      message: `UNKNOWN: ${stateHeadline(report)}`,
+      message: `UNKNOWN: ${stateTestHeadline(report)}`,
       output: describeSearch(report).join(" "),
     },
     ...others.map((result) => wordResult(result, report, runs)),

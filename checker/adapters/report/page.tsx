@@ -16,12 +16,12 @@ import {
   describeSearch,
   formatReplayCommand,
   listCoverage,
-  stateHeadline,
+  stateTestHeadline,
 } from "./wording.ts";
 
 /** @param runs - The run of each of the report's failures. */
 export function renderTestPage(report: TestReport, runs: readonly SavedRun[]): Promise<string> {
-  const headline = stateHeadline(report);
+  const headline = stateTestHeadline(report);
   const title =
     report.answer === "pass" ? headline : `${report.answer.toUpperCase()} · ${headline}`;
   const coverage = {

@@ -5,7 +5,7 @@ import { compact } from "es-toolkit";
 import type { SavedFile } from "#checker/adapters/failures/saved-files.ts";
 import type { SavedRun } from "#checker/adapters/failures/saved-run.ts";
 import type { ReplayFinding, Trial } from "#checker/adapters/replay/replay-saved.ts";
-import type { Difference } from "#checker/adapters/failures/differences.ts";
+import type { RunDifference } from "#checker/adapters/failures/differences.ts";
 import { combineAnswers, decide } from "#checker/answer/decide.ts";
 import { formatCountWithNoun, formatWithThousandsSeparators } from "#traces/util/format.ts";
 import { identifyAdapter, toSavedRun } from "./documents.ts";
@@ -95,7 +95,11 @@ function describeFinding(saved: SavedRun, trial: Trial): string {
 }
 
 /** @param hasTable - Whether the screen has a table, whose rows are events of several steps. */
-function describeDifference({ step, text }: Difference, saved: SavedRun, hasTable = false): string {
+function describeDifference(
+  { step, text }: RunDifference,
+  saved: SavedRun,
+  hasTable = false,
+): string {
   if (step === 0) return `at the start, ${text}`;
   const event = hasTable
     ? ` (event ${findEventNumber(saved, saved.steps[step - 1]!.id)} of the saved run)`

@@ -4,7 +4,7 @@
  */
 
 import { formatList } from "#traces/util/format.ts";
-import { findLastCommonIndex, lastIndexOf, type MemberState } from "./member-state.ts";
+import { findLastAgreedIndex, lastIndexOf, type MemberState } from "./member-state.ts";
 
 /** The first thing that a follower has not got from the leader. */
 export interface LogGap {
@@ -31,7 +31,7 @@ export function findGaps(running: ReadonlyMap<number, LogState>): LogGap[] {
 
   return [...running].flatMap(([member, { log, commit = Infinity }]): LogGap[] => {
     if (log === undefined || voters?.includes(member) === false) return [];
-    const common = findLastCommonIndex(whole, log);
+    const common = findLastAgreedIndex(whole, log);
     if (common < lastIndexOf(whole)) return [{ member, leader, lacks: "entry", index: common + 1 }];
     return commit < committed ? [{ member, leader, lacks: "commit", index: commit + 1 }] : [];
   });

@@ -14,7 +14,7 @@ import type { Run } from "./run.ts";
 import { hasStrandedVoter } from "./stranded-voter.ts";
 
 /** Something that the cluster must achieve while it has a leader. */
-export interface RecoveryGoal {
+export interface RunGoal {
   /** Tells this failure from those of other goals. */
   readonly name: string;
   /** Default: EventuallyRecovers. */
@@ -29,7 +29,7 @@ export interface RecoveryGoal {
 }
 
 /** A leader that has been deposed without a fault must then last for this many election timeouts. */
-export const stableTimeouts = 5;
+export const lastingTimeouts = 5;
 
 const election = { name: "leader", describeLack: () => "no leader is elected" };
 
@@ -38,7 +38,7 @@ const election = { name: "leader", describeLack: () => "no leader is elected" };
  *
  * @returns False if the cluster is stuck, but the user has excused that.
  */
-export async function reachGoal(cluster: CalmCluster, goal: RecoveryGoal): Promise<boolean> {
+export async function reachGoal(cluster: CalmCluster, goal: RunGoal): Promise<boolean> {
   const { run, electionTicks } = cluster;
   const { patience, hello } = run.options;
   const end = cluster.now + patience * electionTicks;
@@ -57,7 +57,7 @@ export async function reachGoal(cluster: CalmCluster, goal: RecoveryGoal): Promi
 
   const wait =
     cluster.now < end ? `${patience} ticks full of messages` : `${patience} election timeouts`;
-  const hasLeader = cluster.now - ledAt < stableTimeouts * electionTicks;
+  const hasLeader = cluster.now - ledAt < lastingTimeouts * electionTicks;
   const isStranded = hello.limits?.includes("two-voters") && hasStrandedVoter(run);
   if (hasLeader) reportStuck(run, goal, wait);
   else if (!isStranded) reportStuck(run, election, wait);
@@ -72,7 +72,7 @@ class Client {
 
   constructor(
     private readonly cluster: CalmCluster,
-    private readonly goal: RecoveryGoal,
+    private readonly goal: RunGoal,
   ) {
     this.#wroteAt = cluster.now;
   }
@@ -112,9 +112,9 @@ class Client {
   }
 }
 
-function reportStuck(run: Run, goal: Omit<RecoveryGoal, "isReached">, wait: string): void {
+function reportStuck(run: Run, goal: Omit<RunGoal, "isReached">, wait: string): void {
   const { down } = run.recovery!.plan;
-  const absence = down.length > 0 ? `, with ${nameMembers(down)} down` : "";
+  const absence = down.length > 0 ? `, with ${formatMemberIds(down)} down` : "";
   const running = run.members.filter((id) => !down.includes(id));
   const [gap] = describeGaps(findGaps(new Map(running.map((id) => [id, run.states[id]!]))));
   run.fail(
@@ -124,5 +124,5 @@ function reportStuck(run: Run, goal: Omit<RecoveryGoal, "isReached">, wait: stri
   );
 }
 
-export const nameMembers = (ids: readonly number[]): string =>
+export const formatMemberIds = (ids: readonly number[]): string =>
   `${ids.length === 1 ? "member" : "members"} ${formatList(ids.map(String))}`;

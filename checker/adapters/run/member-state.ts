@@ -2,7 +2,7 @@
 
 import { isEqual, union } from "es-toolkit";
 
-import type { Answer } from "#checker/adapters/protocol/schema.ts";
+import type { AdapterAnswer } from "#checker/adapters/protocol/schema.ts";
 import type { JobName } from "./schedule.ts";
 
 /** The terms of a log's entries, from the index `first` on. Only a log from which nothing was compacted is empty. */
@@ -63,7 +63,11 @@ export const unstartedState: MemberState = {
  *
  * @param step - The ID of the step that gave the command.
  */
-export function readMemberState(answer: Answer, before: MemberState, step: number): MemberState {
+export function readMemberState(
+  answer: AdapterAnswer,
+  before: MemberState,
+  step: number,
+): MemberState {
   const after: MemberState = {
     isLeader: answer.leader,
     isCandidate: answer.candidate ?? false,
@@ -99,7 +103,7 @@ const isSameState = (a: MemberState, b: MemberState): boolean =>
   a.jobs === b.jobs &&
   a.note === b.note;
 
-function readJobs(answer: Answer, before: readonly Job[], step: number): readonly Job[] {
+function readJobs(answer: AdapterAnswer, before: readonly Job[], step: number): readonly Job[] {
   if (!answer.jobs?.length) return noJobs;
   const named = [...before];
   const jobs = answer.jobs.map(({ id, kind, canFail, note }): Job => {
@@ -113,7 +117,7 @@ function readJobs(answer: Answer, before: readonly Job[], step: number): readonl
   return isEqual(jobs, before) ? before : jobs;
 }
 
-function readLog(answer: Answer, before: ReportedLog | undefined): ReportedLog | undefined {
+function readLog(answer: AdapterAnswer, before: ReportedLog | undefined): ReportedLog | undefined {
   if (!answer.log) return undefined;
   const first = answer.first ?? 1;
   // If a snapshot has replaced every entry, nothing shows which term the last one had.
@@ -138,11 +142,11 @@ export const listAllVoters = ({ voters = [], outgoing = [] }: MemberState): numb
 export const lastIndexOf = ({ first, terms }: ReportedLog): number => first + terms.length - 1;
 
 /** Returns undefined for an entry that the log lacks, or has compacted. */
-export const termAt = ({ first, terms }: ReportedLog, index: number): number | undefined =>
+export const reportedTermAt = ({ first, terms }: ReportedLog, index: number): number | undefined =>
   index >= first && index - first < terms.length ? terms[index - first] : undefined;
 
 /** Returns the last index up to which two logs agree, as far as both still have their entries. */
-export function findLastCommonIndex(a: ReportedLog, b: ReportedLog): number {
+export function findLastAgreedIndex(a: ReportedLog, b: ReportedLog): number {
   const first = Math.max(a.first, b.first);
   let index = Math.min(lastIndexOf(a), lastIndexOf(b));
   while (index >= first && a.terms[index - a.first] !== b.terms[index - b.first]) index -= 1;

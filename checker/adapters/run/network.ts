@@ -3,14 +3,14 @@
 import type { NetworkKind } from "#checker/adapters/protocol/schema.ts";
 import type { MessageName, StepOp } from "./schedule.ts";
 
-export interface Message extends MessageName {
+export interface RunMessage extends MessageName {
   readonly to: number;
   readonly body: unknown;
   readonly note: string | undefined;
   /** The term that its sender had, or 0 if the adapter reports none. */
   readonly term: number;
   /** The message on whose arrival it was sent, and whether that came from an earlier term. */
-  readonly answers: Message | undefined;
+  readonly answers: RunMessage | undefined;
   readonly answersStale: boolean;
   /** The step with which its chain of answers has begun, such as a read. */
   readonly origin: StepOp;
@@ -27,13 +27,13 @@ export type Matching = "exact" | "similar";
 
 export class Network {
   /** Every message of the run, oldest first. */
-  readonly sent: Message[] = [];
+  readonly sent: RunMessage[] = [];
   /** Those that were neither delivered nor lost. */
-  inFlight: Message[] = [];
+  inFlight: RunMessage[] = [];
 
   constructor(readonly kind: NetworkKind) {}
 
-  add(message: Message): void {
+  add(message: RunMessage): void {
     this.sent.push(message);
     this.inFlight.push(message);
   }
@@ -48,7 +48,7 @@ export class Network {
     return 0;
   }
 
-  markDelivered(message: Message): void {
+  markDelivered(message: RunMessage): void {
     const position = this.inFlight.lastIndexOf(message);
     if (position !== -1) this.inFlight.splice(position, 1);
     message.deliveries += 1;
@@ -60,17 +60,17 @@ export class Network {
   }
 
   /** Lists the messages that may arrive next, including duplicates if the network has those. */
-  listDeliverable(): readonly Message[] {
+  listDeliverable(): readonly RunMessage[] {
     if (this.kind === "any") return this.sent;
     if (this.kind === "once") return this.inFlight;
     return this.inFlight.filter((message) => message === this.#findHead(message.from, message.to));
   }
 
   /** Returns the message that a step delivers, or undefined if none can arrive. */
-  find(to: number, name: MessageName, matching: Matching): Message | undefined {
-    const isSimilar = (message: Message): boolean =>
+  find(to: number, name: MessageName, matching: Matching): RunMessage | undefined {
+    const isSimilar = (message: RunMessage): boolean =>
       message.to === to && message.from === name.from && message.type === name.type;
-    const isNamed = (message: Message): boolean =>
+    const isNamed = (message: RunMessage): boolean =>
       message.cause === name.cause && message.nth === name.nth && isSimilar(message);
 
     if (this.kind === "stream") {
@@ -84,10 +84,10 @@ export class Network {
     return matching === "similar" ? this.inFlight.findLast(isSimilar) : undefined;
   }
 
-  #findHead(from: number, to: number): Message | undefined {
+  #findHead(from: number, to: number): RunMessage | undefined {
     return this.inFlight.find((message) => message.from === from && message.to === to);
   }
 }
 
-export const isBetween = ({ from, to }: Message, a: number, b: number): boolean =>
+export const isBetween = ({ from, to }: RunMessage, a: number, b: number): boolean =>
   (from === a && to === b) || (from === b && to === a);

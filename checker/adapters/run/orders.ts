@@ -4,7 +4,7 @@
  */
 
 import type { Command } from "#checker/adapters/protocol/schema.ts";
-import type { Message } from "./network.ts";
+import type { RunMessage } from "./network.ts";
 import type { Setup, Step } from "./schedule.ts";
 
 export interface SavedOrder extends Command {
@@ -13,7 +13,7 @@ export interface SavedOrder extends Command {
 }
 
 export interface Order extends SavedOrder {
-  readonly message: Message | undefined;
+  readonly message: RunMessage | undefined;
 }
 
 /** Keeps only the body of a message, which would otherwise keep most of its run in memory. */
@@ -39,7 +39,7 @@ export function orderTick(member: number, seed: number, id: number): Order {
 }
 
 /** Orders a new step that delivers a message. */
-export function orderDelivery(message: Message, seed: number, id: number): Order {
+export function orderDelivery(message: RunMessage, seed: number, id: number): Order {
   const { to: member, from, type, cause, nth } = message;
   const name = { from, type, cause, nth };
   const step: Step = { id, op: "deliver", member, seed, arg: 0, message: name };

@@ -3,21 +3,21 @@
 import { hiddenArgument } from "#checker/adapters/protocol/hide-arguments.ts";
 import { readPanic } from "#checker/adapters/protocol/last-words.ts";
 import type { AdapterDeath } from "#checker/adapters/protocol/process.ts";
-import { Violation } from "./properties.ts";
+import { RunViolation } from "./properties.ts";
 
-export function describePanic(subject: string, text: string): Violation {
+export function describePanic(subject: string, text: string): RunViolation {
   const { cause, lines } = readPanic(text);
   const reason = cause === null ? `${subject} panicked` : `${subject} panicked: ${cause}`;
-  const violation = new Violation("NoPanic", reason, classifyPanic(cause ?? ""));
+  const violation = new RunViolation("NoPanic", reason, classifyPanic(cause ?? ""));
   violation.errorOutput = lines;
   return violation;
 }
 
-export function describeDeath({ message, isHang, lastWords }: AdapterDeath): Violation {
+export function describeDeath({ message, isHang, lastWords }: AdapterDeath): RunViolation {
   // What a process has logged before it hangs need have nothing to do with that.
   const cause = isHang ? null : lastWords.cause;
   const reason = cause === null ? message : `${message}: ${cause}`;
-  const violation = new Violation("NoPanic", reason, isHang ? "hang" : classifyPanic(reason));
+  const violation = new RunViolation("NoPanic", reason, isHang ? "hang" : classifyPanic(reason));
   violation.death = { isHang };
   violation.errorOutput = lastWords.lines;
   return violation;

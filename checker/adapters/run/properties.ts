@@ -38,7 +38,7 @@ export const livenessProperties: readonly PropertyName[] = [
 ];
 
 /** Ends a run. Its message is a clause that says what happened. */
-export class Violation extends Error {
+export class RunViolation extends Error {
   /** Set if the adapter's process has died. */
   death: { readonly isHang: boolean } | undefined;
   /** The lines of a panic, or what a process wrote to standard error before it died. */
@@ -65,7 +65,10 @@ export class Violation extends Error {
 }
 
 /** The variety of a panic has an N for each number. Leaving out those and all punctuation makes `[]` equal `[1, 2.5]`. */
-export const identifyFailure = ({ property, variety }: Pick<Violation, "property" | "variety">) =>
+export const identifyFailure = ({
+  property,
+  variety,
+}: Pick<RunViolation, "property" | "variety">) =>
   `${property} ${variety.replaceAll(/N|\P{L}/gu, "")}`;
 
 /** Reports a violation. It returns only if the user has left the property out. */

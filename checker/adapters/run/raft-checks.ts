@@ -20,7 +20,7 @@ import {
 import type { ObservableMemberState } from "#model/cluster/member.ts";
 import { noNode, type LogIndex, type NodeId, type Term } from "#model/raft/ids.ts";
 import type { LogEntryRun, RaftLog } from "#model/raft/node.ts";
-import { lastIndexOf, termAt, type MemberState, type ReportedLog } from "./member-state.ts";
+import { lastIndexOf, reportedTermAt, type MemberState, type ReportedLog } from "./member-state.ts";
 import type { Fail, PropertyName } from "./properties.ts";
 import type { StepOp } from "./schedule.ts";
 
@@ -68,7 +68,7 @@ export class RaftChecks {
   lacksCommitted(log: ReportedLog | undefined): boolean {
     if (log === undefined || this.lastCommitted === null) return false;
     const { index, term } = this.lastCommitted;
-    return index >= log.first && termAt(log, index) !== term;
+    return index >= log.first && reportedTermAt(log, index) !== term;
   }
 
   /** @param voters - The states of a membership that has never changed. */
@@ -114,7 +114,7 @@ export class RaftChecks {
     this.#extend(stateMachineSafetyInvariant, last, member);
     this.#extend(leaderCompletenessInvariant, last, member);
 
-    const term = termAt(log, commit);
+    const term = reportedTermAt(log, commit);
     if (term !== undefined && commit > (this.lastCommitted?.index ?? 0))
       this.lastCommitted = { index: commit, term };
   }

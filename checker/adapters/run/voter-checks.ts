@@ -4,7 +4,7 @@
  * not matter whether a library changes its voters when it appends an entry, or when it applies one.
  */
 
-import { termAt, type MemberState } from "./member-state.ts";
+import { reportedTermAt, type MemberState } from "./member-state.ts";
 import type { Fail } from "./properties.ts";
 
 export class VoterChecks {
@@ -18,7 +18,7 @@ export class VoterChecks {
     // A spare knows no voters until its log names them.
     if (log === undefined || index === undefined || !voters?.length) return;
     if (log === before.log && index === before.votersIndex && hasSameMembers(before, after)) return;
-    const term = termAt(log, index);
+    const term = reportedTermAt(log, index);
     if (term === undefined) return;
 
     const witness = this.#witnesses.getOrInsert(`${term} ${index}`, { id, state: after });

@@ -8,9 +8,9 @@ import { difference, xor } from "es-toolkit";
 
 import { rarely, sometimes } from "#checker/methods/random.ts";
 import { deliverOldAnswers, flush, spread } from "./deliveries.ts";
-import { campaign, prepare } from "./elections.ts";
+import { runElection, prepare } from "./elections.ts";
 import type { Nemesis } from "./nemesis.ts";
-import { request } from "./requests.ts";
+import { submitRequest } from "./requests.ts";
 import { logEndOf } from "./situations.ts";
 
 const maxAttempts = 5;
@@ -78,7 +78,7 @@ export class Chaser {
     return async () => {
       const voters = nemesis.pickQuorum(suspect, (id) => nemesis.isAhead(id, suspect));
       await prepare(nemesis, suspect);
-      if (await campaign(nemesis, suspect, voters, maxAttempts)) await write(nemesis, voters);
+      if (await runElection(nemesis, suspect, voters, maxAttempts)) await write(nemesis, voters);
     };
   }
 
@@ -97,7 +97,7 @@ export class Chaser {
         for (let left = maxAttempts; left > 0 && nemesis.termOf(rival) < term; left -= 1) {
           if (nemesis.isLeader(rival) && nemesis.may("restart"))
             await nemesis.act("restart", rival);
-          await campaign(nemesis, rival, voters, 1);
+          await runElection(nemesis, rival, voters, 1);
         }
       };
     }
@@ -149,7 +149,7 @@ export class Chaser {
 
         return async () => {
           await write(nemesis, quorum);
-          await campaign(nemesis, rival, difference(run.members, quorum), maxAttempts);
+          await runElection(nemesis, rival, difference(run.members, quorum), maxAttempts);
         };
       }
     }
@@ -198,7 +198,7 @@ async function readAtNewLeader(nemesis: Nemesis, leader: number, moveStart: numb
   const { run, random } = nemesis;
   const quorum = nemesis.pickQuorum(leader);
   if (random.happens(sometimes)) {
-    await request(nemesis, "read", leader);
+    await submitRequest(nemesis, "read", leader);
     await nemesis.act("timeout", leader);
     return spread(nemesis, quorum);
   }
@@ -210,7 +210,7 @@ async function readAtNewLeader(nemesis: Nemesis, leader: number, moveStart: numb
   );
   if (heartbeat === undefined || nemesis.isStream) return;
   await nemesis.deliver(heartbeat);
-  await request(nemesis, "read", reader);
+  await submitRequest(nemesis, "read", reader);
   for (const forwarded of run.observations.at(-1)!.sent) await nemesis.deliver(forwarded);
 
   nemesis.moveStart = moveStart;
@@ -230,7 +230,7 @@ export async function readAtOldLeader(nemesis: Nemesis, leader: number): Promise
   const isAnswered = (): boolean => run.clients.lastAnsweredRead >= id;
 
   for (let left = random.pick([1, 1, 2]); left > 0; left -= 1)
-    await request(nemesis, "read", random.happens(rarely) ? random.pick(unaware) : leader);
+    await submitRequest(nemesis, "read", random.happens(rarely) ? random.pick(unaware) : leader);
   await flush(nemesis, unaware);
   if (random.happens(sometimes)) {
     await nemesis.act("timeout", leader);

@@ -4,9 +4,9 @@
  */
 
 import {
-  findLastCommonIndex,
+  findLastAgreedIndex,
   lastIndexOf,
-  termAt,
+  reportedTermAt,
   unstartedState,
   type MemberState,
   type ReportedLog,
@@ -52,7 +52,7 @@ function movesLogStart(effect: Effect): boolean {
 function installsSnapshot(effect: Effect): boolean {
   if (!movesLogStart(effect)) return false;
   const { first, terms } = effect.after.log!;
-  return termAt(effect.past.log!, first) !== terms[0] && effect.order.op !== "compact";
+  return reportedTermAt(effect.past.log!, first) !== terms[0] && effect.order.op !== "compact";
 }
 
 const countVoters = ({ voters }: MemberState): number | undefined => voters?.length;
@@ -93,7 +93,7 @@ export const riskySituations: readonly RiskySituation[] = [
     test: (effect) => {
       const [old, now] = [effect.past.log, effect.after.log];
       if (!old || !now || old === now || old.first !== now.first || isRestart(effect)) return false;
-      return findLastCommonIndex(old, now) < lastIndexOf(old);
+      return findLastAgreedIndex(old, now) < lastIndexOf(old);
     },
   },
   { name: "a snapshot that arrives", needs: ["compact"], field: "log", test: installsSnapshot },
@@ -105,7 +105,9 @@ export const riskySituations: readonly RiskySituation[] = [
       const { before, after, member, pasts } = effect;
       if (!isRestart(effect) || !before.isLeader || after.log === undefined) return false;
       const next = lastIndexOf(after.log) + 1;
-      return pasts.some(({ log }, id) => id !== member && log && termAt(log, next) === before.term);
+      return pasts.some(
+        ({ log }, id) => id !== member && log && reportedTermAt(log, next) === before.term,
+      );
     },
   },
   {

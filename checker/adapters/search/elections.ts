@@ -22,7 +22,7 @@ export async function electSomebody(nemesis: Nemesis): Promise<number[] | null> 
   const voters = random.happens(rarely) && random.happens(sometimes) ? members : quorum;
   await prepare(nemesis, candidate);
   await addShadow(nemesis, voters);
-  if (!(await campaign(nemesis, candidate, voters, 3))) return null;
+  if (!(await runElection(nemesis, candidate, voters, 3))) return null;
 
   // The others may learn of the term, but nothing of what the leader has sent since.
   for (const id of members)
@@ -70,7 +70,7 @@ export async function addShadow(nemesis: Nemesis, voters: readonly number[]): Pr
 }
 
 /** Lets a member time out and ask these voters, until it leads. Returns whether it does. */
-export async function campaign(
+export async function runElection(
   nemesis: Nemesis,
   candidate: number,
   voters: readonly number[],

@@ -14,7 +14,7 @@ import { spread } from "./deliveries.ts";
 import type { Nemesis } from "./nemesis.ts";
 import type { Permission } from "./permission.ts";
 import { mayMove, requestNames } from "./profile.ts";
-import { request } from "./requests.ts";
+import { submitRequest } from "./requests.ts";
 
 /** The incident takes as long as a whole run. */
 const incidentPercent = 70;
@@ -52,7 +52,7 @@ async function disturbLastRequest(nemesis: Nemesis): Promise<void> {
 
   await nemesis.beginMove();
   const name = random.pick(requestNames.filter((each) => mayMove(may, each) && each !== "restart"));
-  await request(nemesis, name, leader);
+  await submitRequest(nemesis, name, leader);
   if (random.happens(sometimes)) await spread(nemesis, nemesis.pickGroup(leader));
   await nemesis.beginMove();
 }

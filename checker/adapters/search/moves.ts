@@ -19,9 +19,9 @@ import { contest, duel, echo, electSomebody } from "./elections.ts";
 import { recoverIfUnusual, recoverWithTasks } from "./endings.ts";
 import type { Prefix } from "./guide.ts";
 import type { Nemesis } from "./nemesis.ts";
-import { comeBack, interrupt, leaveBehind, pileUp, straggle, usurp } from "./plots.ts";
+import { comeBack, playInterlude, causeLag, pileUp, straggle, usurp } from "./plots.ts";
 import type { MoveName } from "./profile.ts";
-import { drawRequest, relieve, request } from "./requests.ts";
+import { drawRequest, relieve, submitRequest } from "./requests.ts";
 
 /** Three voters find most bugs soonest. Some need four or five. */
 const defaultSizes: readonly number[] = [3, 3, 3, 3, 3, 3, 3, 3, 5, 5, 5, 5, 4, 4, 2, 1];
@@ -32,12 +32,12 @@ const recoveredPercent = 15;
 const movesForAnyMember: readonly MoveName[] = ["tick", "restart", "stall", "late", "compact"];
 
 const plots = {
-  lag: leaveBehind,
+  lag: causeLag,
   usurp,
   comeback: comeBack,
   straggler: straggle,
   backlog: pileUp,
-  interlude: interrupt,
+  interlude: playInterlude,
 };
 
 const isPlot = (move: MoveName): move is keyof typeof plots => move in plots;
@@ -126,13 +126,13 @@ async function takeMove(nemesis: Nemesis, move: MoveName): Promise<void> {
 
   const voters = nemesis.run.votersOf(member);
   if (move === "late") await deliverOld(nemesis, member, random.pick([1, 1, 3, 8]));
-  else await request(nemesis, move, member);
+  else await submitRequest(nemesis, move, member);
   if (random.happens(usually)) await spreadAndPump(nemesis, member, nemesis.pickGroup(member));
 
   // New voters matter once they have committed something.
   if (nemesis.run.votersOf(member).length !== voters.length && random.happens(sometimes)) {
     await nemesis.beginMove();
-    await request(nemesis, "propose", member);
+    await submitRequest(nemesis, "propose", member);
     await spreadAndPump(nemesis, member, nemesis.pickQuorum(member));
   }
 }
@@ -146,7 +146,7 @@ async function elect(nemesis: Nemesis): Promise<void> {
   const leader = voters[0]!;
   await chaseRead(nemesis);
   if (random.happens(rarely))
-    await request(nemesis, drawRequest(nemesis, ["read", "add", "remove"]), leader);
+    await submitRequest(nemesis, drawRequest(nemesis, ["read", "add", "remove"]), leader);
   if (!random.happens(usually)) return;
   const group = random.happens(sometimes) ? voters : nemesis.pickGroup(leader);
   await spreadAndPump(nemesis, leader, group);
@@ -159,7 +159,7 @@ async function leaveTail(nemesis: Nemesis): Promise<void> {
   if (leader === undefined) return;
 
   if (random.happens(sometimes)) {
-    if (random.happens(sometimes)) await request(nemesis, "propose", leader);
+    if (random.happens(sometimes)) await submitRequest(nemesis, "propose", leader);
     const group = nemesis.pickGroup(leader);
     const hasCommitted = watchCommits(run);
     const lastStep = run.nextStepId + random.drawInteger(2 * group.length);
@@ -167,7 +167,7 @@ async function leaveTail(nemesis: Nemesis): Promise<void> {
     await flush(nemesis, group, isDone);
   }
   if (random.happens(sometimes))
-    await request(
+    await submitRequest(
       nemesis,
       drawRequest(nemesis, random.happens(sometimes) ? ["add", "remove"] : []),
       leader,

@@ -17,27 +17,27 @@ import {
   spread,
   spreadAndPump,
   watchCommits,
-  type MessageFilter,
+  type DeliveryFilter,
 } from "./deliveries.ts";
-import { addShadow, campaign, prepare, raiseTerm, tellTerm } from "./elections.ts";
+import { addShadow, runElection, prepare, raiseTerm, tellTerm } from "./elections.ts";
 import type { Nemesis } from "./nemesis.ts";
 import type { RequestName } from "./profile.ts";
-import { drawRequest, request } from "./requests.ts";
+import { drawRequest, submitRequest } from "./requests.ts";
 
 /** How often the consequences of each late message come before the next one. */
 const followedUpPercent = 35;
 
 /** The move "lag": a majority commits writes, and perhaps compacts its logs. Then the leader turns to the others. */
-export async function leaveBehind(nemesis: Nemesis, leader: number): Promise<void> {
+export async function causeLag(nemesis: Nemesis, leader: number): Promise<void> {
   const quorum = nemesis.pickQuorum(leader);
-  await request(nemesis, "propose", leader);
+  await submitRequest(nemesis, "propose", leader);
   await flush(nemesis, quorum);
   await compactLogs(nemesis, quorum);
 
   const laggards = difference(nemesis.members, quorum);
   if (nemesis.random.happens(rarely)) {
     // A new leader must catch up the very members that have elected it.
-    if (nemesis.may("compact")) await request(nemesis, "compact", quorum.at(-1)!);
+    if (nemesis.may("compact")) await submitRequest(nemesis, "compact", quorum.at(-1)!);
     const voters = await electRival(nemesis, [leader]);
     return spreadAndPump(nemesis, voters?.[0] ?? leader, voters ?? laggards);
   }
@@ -52,7 +52,7 @@ export async function leaveBehind(nemesis: Nemesis, leader: number): Promise<voi
 async function compactLogs(nemesis: Nemesis, group: readonly number[]): Promise<void> {
   for (const id of nemesis.may("compact") ? group : [])
     if (nemesis.random.happens(nemesis.isLeader(id) ? usually : rarely))
-      await request(nemesis, "compact", id);
+      await submitRequest(nemesis, "compact", id);
 }
 
 /**
@@ -71,7 +71,7 @@ export async function usurp(nemesis: Nemesis, leader: number): Promise<void> {
   if (voters === null) return;
   // The new leader may have inherited a change that it does not know to be committed.
   if (interrupted === "add" || interrupted === "remove")
-    await request(
+    await submitRequest(
       nemesis,
       random.happens(usually) ? interrupted : drawRequest(nemesis, ["add", "remove"]),
       voters[0]!,
@@ -83,7 +83,7 @@ export async function usurp(nemesis: Nemesis, leader: number): Promise<void> {
   if (nemesis.may("read") && random.happens(usually)) {
     await readAtOldLeader(nemesis, leader);
   } else {
-    await request(nemesis, "propose", leader);
+    await submitRequest(nemesis, "propose", leader);
     await deliverOldAnswers(nemesis, leader, () => false);
   }
   if (random.happens(usually)) await reelect(nemesis, leader, voters[0]!);
@@ -92,7 +92,7 @@ export async function usurp(nemesis: Nemesis, leader: number): Promise<void> {
 /** Lets a client see what the first member of a group, a new leader, has committed. */
 async function serveClient(nemesis: Nemesis, group: readonly number[]): Promise<void> {
   if (!nemesis.may("read") || nemesis.random.happens(sometimes)) return write(nemesis, group);
-  await request(nemesis, "read", group[0]!);
+  await submitRequest(nemesis, "read", group[0]!);
   await flush(nemesis, group);
 }
 
@@ -105,7 +105,7 @@ async function reelect(nemesis: Nemesis, leader: number, successor: number): Pro
     await nemesis.deliver(next);
   }
   const voters = nemesis.pickQuorum(leader, (id) => nemesis.isAhead(id, leader));
-  if (await campaign(nemesis, leader, voters, 3)) await chaseRead(nemesis, 100);
+  if (await runElection(nemesis, leader, voters, 3)) await chaseRead(nemesis, 100);
 }
 
 /**
@@ -137,8 +137,8 @@ export async function comeBack(nemesis: Nemesis, leader: number): Promise<void> 
     (id) => minority.includes(id) || nemesis.isAhead(id, leader),
   );
   await prepare(nemesis, leader);
-  if (!(await campaign(nemesis, leader, quorum, 3))) return;
-  if (random.happens(sometimes)) await request(nemesis, "propose", leader);
+  if (!(await runElection(nemesis, leader, quorum, 3))) return;
+  if (random.happens(sometimes)) await submitRequest(nemesis, "propose", leader);
   await flush(nemesis, random.happens(sometimes) ? quorum : quorum.slice(0, -1));
 
   await deliverOldAnswers(nemesis, leader, () => false, minority.length > 1 ? minority : undefined);
@@ -152,7 +152,7 @@ export async function comeBack(nemesis: Nemesis, leader: number): Promise<void> 
  * The move "interlude": a rival's entries reach only a minority, and the first leader is elected again. Before it
  * has repaired the rival's log, messages from its first term arrive there, and their answers look current.
  */
-export async function interrupt(nemesis: Nemesis, leader: number): Promise<void> {
+export async function playInterlude(nemesis: Nemesis, leader: number): Promise<void> {
   const { random } = nemesis;
   await catchUp(nemesis, leader);
   await requestWithoutAnswers(nemesis, "propose", leader, nemesis.members);
@@ -161,14 +161,14 @@ export async function interrupt(nemesis: Nemesis, leader: number): Promise<void>
 
   const rival = (await electRival(nemesis, [leader]))?.[0];
   if (rival === undefined) return;
-  if (random.happens(sometimes)) await request(nemesis, "propose", rival);
+  if (random.happens(sometimes)) await submitRequest(nemesis, "propose", rival);
 
   // A leader that has restarted may know of fewer commits than its followers.
   if (nemesis.may("restart") && random.happens(sometimes)) await nemesis.act("restart", leader);
   await prepare(nemesis, leader);
   const quorum = nemesis.pickQuorum(leader, (id) => nemesis.isAhead(id, leader));
-  if (!(await campaign(nemesis, leader, quorum, 3))) return;
-  if (random.happens(sometimes)) await request(nemesis, "propose", leader);
+  if (!(await runElection(nemesis, leader, quorum, 3))) return;
+  if (random.happens(sometimes)) await submitRequest(nemesis, "propose", leader);
   await tellTerm(nemesis, rival);
 
   await nemesis.beginMove();
@@ -198,7 +198,7 @@ async function electRival(nemesis: Nemesis, avoided: readonly number[]): Promise
   );
   await prepare(nemesis, rival);
   await addShadow(nemesis, voters);
-  return (await campaign(nemesis, rival, voters, 3)) ? voters : null;
+  return (await runElection(nemesis, rival, voters, 3)) ? voters : null;
 }
 
 /** A read changes no log, so any plot can have one whose answers are delayed. */
@@ -215,7 +215,7 @@ async function requestWithoutAnswers(
   group: readonly number[],
 ): Promise<void> {
   await nemesis.beginMove();
-  await request(nemesis, name, member);
+  await submitRequest(nemesis, name, member);
   const outgoing = nemesis.run.network.inFlight.filter(
     ({ from, to, cause }) =>
       from === member && group.includes(to) && (nemesis.isStream || cause >= nemesis.moveStart),
@@ -239,7 +239,7 @@ export async function straggle(nemesis: Nemesis, leader: number): Promise<void> 
     await compactAmidWrites(nemesis, straggler, leader);
   else await cutOffAmidRequest(nemesis, straggler, leader);
 
-  const isHeld: MessageFilter = ({ from, to, cause }) =>
+  const isHeld: DeliveryFilter = ({ from, to, cause }) =>
     (from === straggler || to === straggler) && (cause >= start || nemesis.isStream);
   if (!nemesis.isStream && random.happens(sometimes)) await overtake(nemesis, straggler, isHeld);
   // A member whose disk stalls handles several messages before it stores the effect of the first.
@@ -272,7 +272,7 @@ async function cutOffAmidRequest(
   const { run, random } = nemesis;
   const name = drawRequest(nemesis, ["transfer", "read", "add", "remove"]);
   if (name === "transfer") await nemesis.act(name, leader, straggler);
-  else await request(nemesis, name, leader);
+  else await submitRequest(nemesis, name, leader);
   const end = run.nextStepId + random.pick([0, 0, 0, 1, 2, 4]);
   await flush(nemesis, [leader, straggler], () => run.nextStepId >= end);
 
@@ -303,16 +303,16 @@ async function goOnWithout(
   const name = drawRequest(nemesis, ["add", "remove"]);
   for (let left = name === "propose" ? 0 : random.pick([1, 2]); left > 0; left -= 1) {
     await flush(nemesis, others);
-    await request(nemesis, name, leader);
+    await submitRequest(nemesis, name, leader);
   }
   if (name === "propose" && (lastRequest !== "propose" || random.happens(sometimes)))
-    await request(nemesis, "propose", leader);
+    await submitRequest(nemesis, "propose", leader);
   await flush(nemesis, others, random.happens(sometimes) ? watchCommits(run) : undefined);
   await compactLogs(nemesis, others);
 }
 
 /** Lets the newest message to a member arrive first, and its answers too. The sender then repairs a gap that is about to close. */
-async function overtake(nemesis: Nemesis, member: number, isHeld: MessageFilter): Promise<void> {
+async function overtake(nemesis: Nemesis, member: number, isHeld: DeliveryFilter): Promise<void> {
   const { run } = nemesis;
   const newest = run.network.inFlight.findLast(
     (message) => message.to === member && isHeld(message),
@@ -323,7 +323,7 @@ async function overtake(nemesis: Nemesis, member: number, isHeld: MessageFilter)
 }
 
 /** Delivers held messages and their answers one by one, more or less in their order. */
-async function release(nemesis: Nemesis, isHeld: MessageFilter): Promise<void> {
+async function release(nemesis: Nemesis, isHeld: DeliveryFilter): Promise<void> {
   const { run, random } = nemesis;
   const inOrder = nemesis.isStream ? 100 : random.pick([0, 70, 100]);
   const isEachFollowedUp = !nemesis.isStream && random.happens(followedUpPercent);
@@ -348,12 +348,12 @@ export async function pileUp(nemesis: Nemesis, leader: number): Promise<void> {
   await catchUp(nemesis, leader);
 
   if (!nemesis.couldWin(rival, [leader, follower]) || random.happens(sometimes)) {
-    await request(nemesis, "propose", leader);
+    await submitRequest(nemesis, "propose", leader);
     await nemesis.beginMove();
     await raiseTerm(nemesis, rival, [follower]);
   } else {
     await requestWithoutAnswers(nemesis, "propose", leader, [rival]);
-    await request(nemesis, "propose", leader);
+    await submitRequest(nemesis, "propose", leader);
     await electRival(nemesis, [leader, follower]);
   }
   const start = run.nextStepId;

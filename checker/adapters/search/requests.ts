@@ -3,14 +3,18 @@
 import type { StepOp } from "#checker/adapters/run/schedule.ts";
 import { sometimes } from "#checker/methods/random.ts";
 import type { Nemesis } from "./nemesis.ts";
-import { isRequest, type ChangeName, type RequestName } from "./profile.ts";
+import { isRequestName, type ChangeName, type RequestName } from "./profile.ts";
 
 /** The largest burst fills a window of unanswered appends. */
 const writesPerRequest = [1, 1, 1, 1, 1, 1, 2, 2, 2, 4, 4, 10];
 /** One change at a time is safe, so the library must refuse or postpone the others. */
 const changesPerRequest = [1, 1, 1, 2, 2, 2, 2, 2, 2, 12];
 
-export async function request(nemesis: Nemesis, name: RequestName, member: number): Promise<void> {
+export async function submitRequest(
+  nemesis: Nemesis,
+  name: RequestName,
+  member: number,
+): Promise<void> {
   const { run, random } = nemesis;
   switch (name) {
     case "propose":
@@ -122,5 +126,7 @@ export const drawRequest = (
   others: readonly RequestName[],
 ): RequestName =>
   random.pick(
-    profile.moves.filter(isRequest).filter((name) => name === "propose" || others.includes(name)),
+    profile.moves
+      .filter(isRequestName)
+      .filter((name) => name === "propose" || others.includes(name)),
   );

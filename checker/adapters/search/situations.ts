@@ -5,7 +5,7 @@
  */
 
 import {
-  findLastCommonIndex,
+  findLastAgreedIndex,
   lastIndexOf,
   type MemberState,
 } from "#checker/adapters/run/member-state.ts";
@@ -37,7 +37,7 @@ export function classifyPair(own: MemberState, peer: MemberState): number {
   const ownEnd = logEndOf(own);
   const peerEnd = logEndOf(peer);
   const common =
-    own.log && peer.log ? findLastCommonIndex(own.log, peer.log) : Math.min(ownEnd, peerEnd);
+    own.log && peer.log ? findLastAgreedIndex(own.log, peer.log) : Math.min(ownEnd, peerEnd);
 
   let facts = 0;
   if (peer.isLeader) facts |= pairFacts.peerLeads;
@@ -74,7 +74,7 @@ export function classifyEffects({ before, after }: Observation): number {
   if (commitOf(after) > commitOf(before)) facts |= effectFacts.commits;
   if (after.voters?.length !== before.voters?.length) facts |= effectFacts.changesVoters;
   const { log } = before;
-  if (log && after.log && findLastCommonIndex(log, after.log) < lastIndexOf(log))
+  if (log && after.log && findLastAgreedIndex(log, after.log) < lastIndexOf(log))
     facts |= effectFacts.cutsLog;
   return facts;
 }

@@ -9,7 +9,7 @@
  */
 
 import { Chaser } from "#checker/adapters/search/chases.ts";
-import type { StepInput } from "#checker/adapters/search/nemesis.ts";
+import type { PlannedStep } from "#checker/adapters/search/nemesis.ts";
 import { sometimes } from "#checker/methods/random.ts";
 import {
   listPossibleFaults,
@@ -101,7 +101,7 @@ export class Director {
     }
   }
 
-  readonly #direct = async (input: StepInput, take: () => Promise<void>): Promise<void> => {
+  readonly #direct = async (input: PlannedStep, take: () => Promise<void>): Promise<void> => {
     const kind = nameInput(input);
     const count = (this.#counts.get(kind) ?? 0) + 1;
     const moment = `${kind} #${count}`;
@@ -127,7 +127,7 @@ export class Director {
     else await this.#followFault(step);
   };
 
-  async #observe(input: StepInput, take: () => Promise<void>): Promise<ScenarioStep> {
+  async #observe(input: PlannedStep, take: () => Promise<void>): Promise<ScenarioStep> {
     const { states, network, observations } = this.stage.run;
     const [before, sent] = [states[input.member], network.sent.length];
     await take();
@@ -136,7 +136,7 @@ export class Director {
     return { ...input, changes, hasEffect: changes || answersClient || network.sent.length > sent };
   }
 
-  #findDuePoint(moment: string, input: StepInput): SweepPoint | undefined {
+  #findDuePoint(moment: string, input: PlannedStep): SweepPoint | undefined {
     if (!this.stage.hasStruck) return this.point?.moment === moment ? this.point : undefined;
     if (input.op === "tick" || this.#stepsToSecondFault-- !== 0) return undefined;
     return this.stage.random.pick(
@@ -189,7 +189,7 @@ export class Director {
     await stage.releaseJobs();
   }
 
-  async #strike({ fault, victim }: SweepPoint, input: StepInput): Promise<void> {
+  async #strike({ fault, victim }: SweepPoint, input: PlannedStep): Promise<void> {
     const { stage } = this;
     this.#hasStruckTwice = stage.hasStruck;
     if (!stage.hasStruck) {
@@ -208,6 +208,6 @@ export class Director {
   }
 }
 
-function nameInput({ op, member, message, job }: StepInput): string {
+function nameInput({ op, member, message, job }: PlannedStep): string {
   return `${message ? `${message.type} ${message.from}` : (job?.kind ?? op)}>${member}`;
 }

@@ -8,11 +8,11 @@ import { recover } from "#checker/adapters/run/recovery.ts";
 import type { TaskName } from "#checker/adapters/run/schedule.ts";
 import { write } from "#checker/adapters/search/chases.ts";
 import { flush } from "#checker/adapters/search/deliveries.ts";
-import { campaign, prepare } from "#checker/adapters/search/elections.ts";
+import { runElection, prepare } from "#checker/adapters/search/elections.ts";
 import { listTasks } from "#checker/adapters/search/endings.ts";
-import { listRemovable, request } from "#checker/adapters/search/requests.ts";
+import { listRemovable, submitRequest } from "#checker/adapters/search/requests.ts";
 import { rarely, sometimes } from "#checker/methods/random.ts";
-import { settle, type SweepScenario } from "./scenarios.ts";
+import { settleStage, type SweepScenario } from "./scenarios.ts";
 import type { Stage } from "./stage.ts";
 
 /** Returns the leader, and then the members that it reaches, or null if there is none. */
@@ -94,7 +94,7 @@ async function removeMember(stage: Stage, victim: number): ReturnType<LeaderChoi
   const followers = listRemovable(stage, leader).filter((id) => id !== leader);
   if (followers.length === 0) return quorum;
   await stage.act("remove", leader, followers.includes(victim) ? victim : followers.at(-1));
-  await settle(stage);
+  await settleStage(stage);
   return quorum;
 }
 
@@ -103,7 +103,7 @@ async function electVictim(stage: Stage, victim: number): ReturnType<LeaderChoic
   await stage.reconnect();
   if (!stage.couldWin(victim) && stage.random.happens(sometimes)) {
     await stage.beginMove();
-    await settle(stage);
+    await settleStage(stage);
   }
   return electAmong(stage, victim, (id) => stage.isAhead(id, victim));
 }
@@ -132,7 +132,7 @@ async function electAmong(
 
   await prepare(stage, candidate);
   const attempts = stage.couldWin(candidate) ? 3 : 1;
-  return (await campaign(stage, candidate, quorum, attempts)) ? quorum : null;
+  return (await runElection(stage, candidate, quorum, attempts)) ? quorum : null;
 }
 
 /** Clients turn to the new leader at once, and then to the old ones and the victim. */
@@ -144,9 +144,9 @@ async function serveClients(
 ): Promise<void> {
   const { run, random } = stage;
   const leader = quorum[0]!;
-  if (stage.may("read")) await request(stage, "read", leader);
+  if (stage.may("read")) await submitRequest(stage, "read", leader);
   const change = needs.find((op) => op === "add" || op === "remove");
-  if (change !== undefined && random.happens(sometimes)) await request(stage, change, leader);
+  if (change !== undefined && random.happens(sometimes)) await submitRequest(stage, change, leader);
   if (random.happens(rarely)) return stage.act("propose", leader, run.nextRequest);
 
   await write(stage, quorum);

@@ -2,7 +2,7 @@
 
 import { hasOpenEntry } from "#checker/adapters/run/member-state.ts";
 import { flush, passTime } from "#checker/adapters/search/deliveries.ts";
-import { campaign, raiseTerm } from "#checker/adapters/search/elections.ts";
+import { runElection, raiseTerm } from "#checker/adapters/search/elections.ts";
 import type { RemovableName } from "#checker/adapters/search/permission.ts";
 import type { ChangeName } from "#checker/adapters/search/profile.ts";
 import type { Stage } from "./stage.ts";
@@ -36,7 +36,7 @@ const lastVoterOf = ({ run }: Stage): number => run.setup.voters;
 const spareOf = ({ run }: Stage): number => run.setup.voters + 1;
 
 /** Lets messages arrive, and time pass, until a goal is reached and the leader's followers agree with it. */
-export async function settle(stage: Stage, isReached = (): boolean => true): Promise<boolean> {
+export async function settleStage(stage: Stage, isReached = (): boolean => true): Promise<boolean> {
   await flush(stage, stage.members);
   for (let left = patienceTimeouts * stage.electionTicks; left > 0; left -= 1) {
     if (isSettled(stage) && isReached()) return true;
@@ -59,13 +59,13 @@ function isSettled(stage: Stage): boolean {
 const elect =
   (member: number): Act =>
   async (stage) => {
-    await campaign(stage, member, stage.listReachable(), 3);
-    return settle(stage);
+    await runElection(stage, member, stage.listReachable(), 3);
+    return settleStage(stage);
   };
 
 const contest: Act = async (stage) => {
   for (const rival of [1, 2]) await raiseTerm(stage, rival, stage.members.slice(2));
-  return settle(stage);
+  return settleStage(stage);
 };
 
 const restartAll: Act = async (stage) => {
@@ -86,18 +86,18 @@ const propose = ask("propose");
 const commit: Act = async (stage) => {
   const { clients, nextRequest } = stage.run;
   await propose(stage);
-  return settle(stage, () => clients.chosen.includes(nextRequest));
+  return settleStage(stage, () => clients.chosen.includes(nextRequest));
 };
 
 const read: Act = async (stage) => {
   const { clients, nextRequest } = stage.run;
   await stage.act("read", leaderOf(stage), nextRequest);
-  return settle(stage, () => clients.lastAnsweredRead >= nextRequest);
+  return settleStage(stage, () => clients.lastAnsweredRead >= nextRequest);
 };
 
 const transfer: Act = async (stage) => {
   await stage.act("transfer", leaderOf(stage), lastVoterOf(stage));
-  return settle(stage, () => stage.isLeader(lastVoterOf(stage)));
+  return settleStage(stage, () => stage.isLeader(lastVoterOf(stage)));
 };
 
 /** Only a log that is reported can show that a snapshot was not taken. */
@@ -106,7 +106,7 @@ const compact: Act = async (stage) => {
   const { log } = states[leader]!;
   await stage.act("compact", leader);
   const isCompacted = (): boolean => !log || states[leader]!.log?.first !== log.first;
-  return isCompacted() || settle(stage, isCompacted);
+  return isCompacted() || settleStage(stage, isCompacted);
 };
 
 const change =
@@ -114,7 +114,7 @@ const change =
   async (stage) => {
     const target = pick(stage);
     await stage.act(op, leaderOf(stage), target);
-    return settle(stage, () => {
+    return settleStage(stage, () => {
       const { voters = [], outgoing = [], learners = [] } = stage.run.states[leaderOf(stage)]!;
       if (outgoing.length > 0) return false;
       if (op === "remove") return !voters.includes(target) && !learners.includes(target);
@@ -134,7 +134,7 @@ const without =
 const join = change("add", spareOf);
 const joinAsLearner = change("addLearner", spareOf);
 const leave = change("remove", lastVoterOf);
-const catchUp: Act = (stage) => settle(stage);
+const catchUp: Act = (stage) => settleStage(stage);
 
 const calm = [elect(1), commit];
 const hasLearner = [...calm, joinAsLearner];

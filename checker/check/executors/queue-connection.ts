@@ -24,7 +24,7 @@ import { getQuorateSourceHash } from "#traces/util/package-files.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 
 /** Its `progress` has the results so far. It returns all results, or {@link abandoned}. */
-export type Job = BullMQ.Job<Task, unknown>;
+export type QueueJob = BullMQ.Job<Task, unknown>;
 
 /** The worker has stopped the task, because it is shutting down, or because no command was waiting. */
 export const abandoned = "abandoned";

@@ -29,7 +29,7 @@ import {
   queueKeys,
   renewKeys,
   type Connection,
-  type Job,
+  type QueueJob,
 } from "./queue-connection.ts";
 import { ThreadPool } from "./threads.ts";
 
@@ -72,7 +72,7 @@ export async function serveQueue(connection: Connection, options: WorkerOptions)
   const queues = uniq([builtInQueue, ...modules.map(nameQueue)]);
   const pool = new ThreadPool({ threads, signal });
   const settings = { ...connection.options, ...takeover, concurrency: pool.size };
-  const run = (job: Job) => runJob(job, pool, connection, { ...options, signal });
+  const run = (job: QueueJob) => runJob(job, pool, connection, { ...options, signal });
   const workers = queues.map((name) =>
     new bullMq.Worker(name, run, settings)
       .on("failed", (_, { message }) => log(`failed: ${toPlainLine(message)}`))
@@ -108,7 +108,7 @@ async function announceService(connection: Connection, queues: readonly string[]
 }
 
 async function runJob(
-  job: Job,
+  job: QueueJob,
   pool: ThreadPool,
   connection: Connection,
   { signal, log }: WorkerOptions,

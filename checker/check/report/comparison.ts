@@ -45,10 +45,13 @@ export function describeComparison({ comparison, bounds }: Result, isAsked = tru
   // An undecided case may hide a loss, so "better" must mention it.
   const largest = loss ?? (gaps.length === 0 ? gain : undefined);
   if (!isAsked && largest !== undefined)
-    return { status: largest.direction, text: describeDifference(largest, "simulated, ") };
+    return { status: largest.direction, text: describeMeasuredDifference(largest, "simulated, ") };
 
   const describeMeans = (difference: Difference) =>
-    describeDifference(difference, `simulated means, a latency of ${bounds!.latencyMs} ms, `);
+    describeMeasuredDifference(
+      difference,
+      `simulated means, a latency of ${bounds!.latencyMs} ms, `,
+    );
   if (loss !== undefined) {
     const sentences = [describeMeans(loss), gain && `Better: ${describeMeans(gain)}`, ...gaps];
     return { status: "worse", text: compact(sentences).join(". ") };
@@ -66,7 +69,7 @@ export const listComparisonDetails = (comparison: Comparison): string[] => [
   describeExtent(comparison),
   ...comparison.differences.map(
     (each) =>
-      `${each.direction} in ${each.differingRuns} of ${each.runs} runs: ${describeDifference(each)}`,
+      `${each.direction} in ${each.differingRuns} of ${each.runs} runs: ${describeMeasuredDifference(each)}`,
   ),
 ];
 
@@ -79,7 +82,7 @@ function describeGaps({ untriedCases, undecidedCases }: Comparison): string[] {
 }
 
 /** Returns a text such as "if the leader crashes, a write takes 3.3 s instead of 2.1 s (3 members)". */
-export const describeDifference = (difference: Difference, basis = ""): string =>
+export const describeMeasuredDifference = (difference: Difference, basis = ""): string =>
   `if ${difference.description}, ${describeFigures(difference)} (${basis}${difference.members} members)`;
 
 const subjects: Record<Exclude<Measure, "elections" | "failedTransfers" | "snapshots">, string> = {

@@ -17,7 +17,7 @@ import { formatCountWithNoun, formatList } from "#traces/util/format.ts";
  *
  * @param verbose - Whether to list the rules that are otherwise only counted.
  */
-export function describeDifferences(rows: readonly Row[], verbose = false): string[] {
+export function contrastRows(rows: readonly Row[], verbose = false): string[] {
   const variants = uniqBy(
     rows.map(({ question }) => question.variant),
     ({ name }) => name,
@@ -27,8 +27,8 @@ export function describeDifferences(rows: readonly Row[], verbose = false): stri
   const [builtIn, changes] = partition(variants, ({ base }) => base === undefined);
   const pairs = windowed(builtIn, 2).filter(([a, b]) => verbose || !isToldByNames(a!, b!));
   return [
-    ...pairs.map(([previous, variant]) => describeDifference(variant!, previous!, verbose)),
-    ...changes.map((variant) => describeDifference(variant, variant.base!, verbose)),
+    ...pairs.map(([previous, variant]) => contrastVariants(variant!, previous!, verbose)),
+    ...changes.map((variant) => contrastVariants(variant, variant.base!, verbose)),
   ];
 }
 
@@ -39,7 +39,7 @@ const isToldByNames = (a: RaftVariant, b: RaftVariant): boolean =>
 /** More rules than this are only counted. */
 const maxNamedRules = 2;
 
-export function describeDifference(
+export function contrastVariants(
   variant: RaftVariant,
   other: RaftVariant,
   verbose = false,

@@ -13,7 +13,7 @@ import { Prose } from "#traces/render/html/page-helpers.tsx";
 import { renderDocument } from "#traces/render/html/page.tsx";
 import { stateHeadline, stateRowAnswer } from "./answer.ts";
 import { describeExtent, describeFigures, findComparison } from "./comparison.ts";
-import { describeDifferences } from "./differences.ts";
+import { contrastRows } from "./differences.ts";
 import {
   describeScenarioBounds,
   explainStar,
@@ -38,7 +38,7 @@ export async function renderResultPage(rows: readonly Row[], pages: Pages): Prom
   }));
   const remarks = compact([
     tabulate(rows).titles.length > 0 && introduceDefaultScenario(rows),
-    ...describeDifferences(rows),
+    ...contrastRows(rows),
     ...rows.flatMap(listNotes),
     rows.length > 1 && recommendPlainCheck(rows),
     explainStar(rows.flatMap(({ results }) => results)),

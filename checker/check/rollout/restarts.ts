@@ -4,7 +4,7 @@ import { listAllowedSizes, usualSize } from "#checker/check/suite/allowed-cluste
 import {
   createScenario,
   maxFaultStates,
-  listMemberNames,
+  listDefaultNames,
   toSearch,
   underLeader,
 } from "#checker/check/suite/faults/fault.ts";
@@ -110,7 +110,7 @@ const maxRolloutStates = 4_000_000;
 function forEachLeader(plan: Restarts): SearchLister {
   const { name, where, upgrades, transfers = 0, electionTick = minServerElectionTick } = plan;
   return (question) => {
-    const members = listMemberNames(listAllowedSizes(question, [plan.size ?? usualSize])[0]);
+    const members = listDefaultNames(listAllowedSizes(question, [plan.size ?? usualSize])[0]);
     const { restarts = members.length - transfers } = plan;
     const budgets = { crashes: restarts, restarts, ...(transfers > 0 && { transfers }) };
     const fields = { name, budgets, electionTick, targets: members };

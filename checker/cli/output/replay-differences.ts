@@ -11,7 +11,7 @@
 
 import { compact, groupBy, mapValues, maxBy, omit, pick, uniq } from "es-toolkit";
 
-import type { Comparison } from "#checker/library/replay/other-variant.ts";
+import type { ComparedSteps } from "#checker/library/replay/other-variant.ts";
 import { selectLiveValues } from "#model/cluster/member-transition.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { describeTraceConfiguration } from "#traces/render/configuration.ts";
@@ -45,7 +45,7 @@ export interface DifferenceReport {
 }
 
 /** Compares the steps of a trace with those that another variant takes for the same actions. */
-export function reportDifferences(original: Trace, comparison: Comparison): DifferenceReport {
+export function reportDifferences(original: Trace, comparison: ComparedSteps): DifferenceReport {
   const all = compareAllSteps(original, comparison);
   const event = all.find(({ isEvent }) => isEvent);
   const first = event ?? all[0];
@@ -83,7 +83,7 @@ function explainEvent(
 }
 
 /** If the first step that is skipped delivers a message, returns the number of the step that sent it. */
-function findUnsentStep({ steps }: Trace, { positions }: Comparison): number | null {
+function findUnsentStep({ steps }: Trace, { positions }: ComparedSteps): number | null {
   const skipped = steps.find((_, i) => positions[i] === null);
   const message = skipped && receivedMessageOf(skipped);
   if (!message) return null;
@@ -130,7 +130,7 @@ function nameLeader(states: TraceTimelineStep["after"]): string {
 
 // Comparing the steps
 
-function compareAllSteps(original: Trace, { trace, positions }: Comparison): StepDifference[] {
+function compareAllSteps(original: Trace, { trace, positions }: ComparedSteps): StepDifference[] {
   const repeated = listSteps(trace);
 
   return listSteps(original).flatMap((old, i) => {

@@ -11,7 +11,7 @@ import {
   describeSearch,
   formatReplayCommand,
   listCoverage,
-  stateHeadline,
+  stateTestHeadline,
 } from "#checker/adapters/report/wording.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
 import { formatWithThousandsSeparators, wrapText } from "#traces/util/format.ts";
@@ -34,7 +34,7 @@ export function formatTestScreen(
   { command, page, isVerbose }: TestScreenOptions,
 ): string[] {
   const { answer, failures } = report;
-  const headline = stateHeadline(report, command);
+  const headline = stateTestHeadline(report, command);
   const file = failures[0]?.file;
   const coverage = listCoverage(report);
   const messages = isVerbose ? [describeMessages(report)] : [];

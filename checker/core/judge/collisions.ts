@@ -16,11 +16,11 @@ import type { ClusterStep } from "#model/cluster/path.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
 import { isMessageType } from "#model/raft/message.ts";
 import { hasElectionInFlight } from "./election.ts";
-import { hasLabel, type Execution, type RandomCollisions } from "./ruling.ts";
+import { hasLabel, type ModelExecution, type RandomCollisions } from "./ruling.ts";
 
 /** Returns null if a cycle of these steps has no collision, or leaves nothing to chance. */
 export function findRandomCollisions(
-  { cluster }: Execution,
+  { cluster }: ModelExecution,
   steps: readonly ClusterStep[],
 ): RandomCollisions | null {
   const suspects = steps.filter((step) => mayBeCollision(step, cluster));

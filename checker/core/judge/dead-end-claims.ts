@@ -30,7 +30,7 @@ import {
   getQuorum,
   hasLabel,
   refute,
-  type Execution,
+  type ModelExecution,
   type LivenessProperty,
   type Rejection,
   type Ruling,
@@ -47,7 +47,7 @@ const maxStatesWithTime = 500;
  * because no member has to restart. Otherwise it shows only that the model has stopped.
  */
 export function judgeDeadlock(
-  execution: Execution,
+  execution: ModelExecution,
   { kind, property: name }: TraceClaim,
   property: LivenessProperty,
 ): Ruling {
@@ -79,7 +79,7 @@ export function judgeDeadlock(
 
 /** Returns the violation that it is to stay in the last state forever, or null if that is none. */
 function confirmFinalState(
-  execution: Execution,
+  execution: ModelExecution,
   claim: TraceClaim,
   property: LivenessProperty,
 ): Ruling | null {
@@ -90,7 +90,7 @@ function confirmFinalState(
 }
 
 function missesGoal(
-  { cluster, path }: Execution,
+  { cluster, path }: ModelExecution,
   property: NonNullable<LivenessProperty>,
 ): boolean {
   if (property.kind === "eventually") return !property.createGoal(cluster)(path.state);
@@ -99,7 +99,7 @@ function missesGoal(
 
 /** Judges the claim that no stable leader can be reached from the end of a lasso or a deadlock. */
 export function judgeUnreachableLeader(
-  execution: Execution,
+  execution: ModelExecution,
   claim: TraceClaim,
   property: LivenessProperty,
 ): Ruling {
@@ -128,7 +128,7 @@ export function judgeUnreachableLeader(
 }
 
 /** Judges the claim that a goal cannot be reached once faults have stopped. */
-export function judgeTrap(execution: Execution, name: string, goal: RecoveryGoal): Ruling {
+export function judgeTrap(execution: ModelExecution, name: string, goal: RecoveryGoal): Ruling {
   const { setup, path } = execution;
   const step = path.steps.findIndex(({ action }) => action.kind === "stopFaults");
   if (step === -1) return refute("faults never stop");

@@ -41,7 +41,7 @@ import {
   getQuorum,
   hasLabel,
   refute,
-  type Execution,
+  type ModelExecution,
   type LivenessProperty,
   type Ruling,
 } from "./ruling.ts";
@@ -59,7 +59,7 @@ type Evidence =
 
 /** Judges an execution that ends with the claimed cycle, and then a second iteration (see `repeatOnce`). */
 export function judgeLasso(
-  execution: Execution,
+  execution: ModelExecution,
   { kind, property: name, cycle }: TraceClaim,
   property: LivenessProperty,
 ): Ruling {
@@ -90,7 +90,7 @@ export function judgeLasso(
 }
 
 function ruleOnEvidence(
-  execution: Execution,
+  execution: ModelExecution,
   claim: TraceClaim,
   property: LivenessProperty,
   evidence: Exclude<Evidence, "nothing">,
@@ -108,7 +108,10 @@ function ruleOnEvidence(
   }
 }
 
-const assumesThatCollisionsStop = ({ setup }: Execution, property: LivenessProperty): boolean =>
+const assumesThatCollisionsStop = (
+  { setup }: ModelExecution,
+  property: LivenessProperty,
+): boolean =>
   assumesFairTimeouts(setup.searchConfig.network) &&
   (property === null || dependsOnFairTimeouts(property));
 
@@ -116,7 +119,7 @@ const getRepetitionsOfPath = memoizeByObject<Path, Record<string, Repetition>>((
 
 /** Caches {@link repeatForever}, because several properties are often judged on one cycle of one path. */
 function repeatForeverCached(
-  { setup, path }: Execution,
+  { setup, path }: ModelExecution,
   first: Iteration,
   second: Iteration,
 ): Repetition {
@@ -125,7 +128,7 @@ function repeatForeverCached(
 }
 
 function examineIteration(
-  execution: Execution,
+  execution: ModelExecution,
   steps: Iteration,
   property: LivenessProperty,
 ): Evidence {
@@ -147,7 +150,7 @@ const violatesIf = (condition: boolean): Evidence => (condition ? "violation" : 
 
 /** A user's condition may read terms, so it must also stay false as they grow. */
 function staysFalse(
-  { cluster, path }: Execution,
+  { cluster, path }: ModelExecution,
   steps: Iteration,
   property: UserLivenessProperty,
 ): boolean {
@@ -158,7 +161,7 @@ function staysFalse(
 }
 
 function examineFairIteration(
-  execution: Execution,
+  execution: ModelExecution,
   steps: Iteration,
   property: Exclude<ProgressProperty, { expectation: "boundedCount" }>,
 ): Evidence {

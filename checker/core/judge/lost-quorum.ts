@@ -10,7 +10,7 @@ import { isVoterIn, viewMembership } from "#checker/core/properties/membership.t
 import { eventuallyResigns } from "#checker/core/properties/progress-properties.ts";
 import type { Property } from "#checker/core/properties/properties.ts";
 import type { Member } from "#model/cluster/member.ts";
-import { getQuorum, type Confirmation, type Execution } from "./ruling.ts";
+import { getQuorum, type Confirmation, type ModelExecution } from "./ruling.ts";
 
 type QuorumTest = (ids: readonly number[], voters: readonly number[]) => boolean;
 
@@ -19,7 +19,7 @@ type QuorumTest = (ids: readonly number[], voters: readonly number[]) => boolean
  * member lacks a quorum in all the states that last: those of the cycle, or else the final one.
  */
 export function withLostQuorum(
-  execution: Execution,
+  execution: ModelExecution,
   ruling: Confirmation,
   property: Property | null,
 ): Confirmation {

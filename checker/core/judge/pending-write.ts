@@ -20,7 +20,7 @@ import {
 } from "#checker/core/properties/client-write.ts";
 import { mustEndJoint, requestsManualJoint } from "#checker/core/properties/joint-consensus.ts";
 import { listLeadersWithQuorum } from "#checker/core/properties/leaders.ts";
-import { getQuorum, type Confirmation, type Execution } from "./ruling.ts";
+import { getQuorum, type Confirmation, type ModelExecution } from "./ruling.ts";
 
 /**
  * Returns the history of the last write of an execution if it stays pending, and no fault or request
@@ -29,7 +29,7 @@ import { getQuorum, type Confirmation, type Execution } from "./ruling.ts";
  * @param ending - The steps that then repeat forever, or the last one if every member is down.
  */
 export function findPendingWrite(
-  execution: Execution,
+  execution: ModelExecution,
   ending: readonly ClusterStep[],
 ): WriteHistory | undefined {
   const { steps } = execution.path;
@@ -56,7 +56,7 @@ const isOrdinary = ({ action, before }: ClusterStep): boolean =>
   isOrdinaryAction(action, before.localStates[action.member - 1]!);
 
 /** Returns what the history of a write reads of a step. */
-function observeStep({ cluster }: Execution, step: ClusterStep) {
+function observeStep({ cluster }: ModelExecution, step: ClusterStep) {
   const before = step.before.localStates[step.action.member - 1]!.node;
   const after = step.after.localStates[step.action.member - 1]!.node;
   const isSubmission = step.action.kind === "propose";
@@ -64,7 +64,7 @@ function observeStep({ cluster }: Execution, step: ClusterStep) {
 }
 
 /** Adds `hasManualJoint` to a state, which a search records as it goes (see `followJointRequests`). */
-function noteJointRequests({ setup, path }: Execution, state: ClusterState): ClusterState {
+function noteJointRequests({ setup, path }: ModelExecution, state: ClusterState): ClusterState {
   const allowsAnyChange = Boolean(setup.scenario.budgets.reconfigurations);
   if (!allowsAnyChange || !path.steps.some(({ action }) => requestsManualJoint(action)))
     return state;
@@ -76,7 +76,7 @@ function noteJointRequests({ setup, path }: Execution, state: ClusterState): Clu
  * appended, which the execution shows by itself. Anything more is required only under an obligation.
  */
 export function confirmPendingWrite(
-  execution: Execution,
+  execution: ModelExecution,
   claim: TraceClaim,
   write: WriteHistory,
 ): Confirmation {

@@ -12,7 +12,7 @@ import { findDeclaredQuorum } from "#model/cluster/variants/variant-modules.ts";
 import type { Trace, TraceClaim } from "#traces/format/documents.ts";
 
 /** A path from the initial state of a model. */
-export interface Execution {
+export interface ModelExecution {
   readonly setup: ModelSetup;
   /** Says what the invariants can observe of each state. */
   readonly cluster: ClusterTransitionSystem;
@@ -20,7 +20,7 @@ export interface Execution {
 }
 
 /** Returns the quorums that the execution's variant declares, if it has its own. */
-export const getQuorum = ({ setup }: Execution) => findDeclaredQuorum(setup.variant.rules);
+export const getQuorum = ({ setup }: ModelExecution) => findDeclaredQuorum(setup.variant.rules);
 
 /** Returns a test for the steps that have any of these label bits. */
 export function hasLabel(bits: number): (step: ClusterStep) => boolean {

@@ -12,11 +12,11 @@ import type { ClusterStep } from "#model/cluster/path.ts";
 import { assumesFairTimeouts } from "#model/cluster/timers/collisions.ts";
 import { formatCountWithNoun } from "#traces/util/format.ts";
 import { isCollision } from "./collisions.ts";
-import { hasLabel, refute, type Execution, type Ruling } from "./ruling.ts";
+import { hasLabel, refute, type ModelExecution, type Ruling } from "./ruling.ts";
 
 /** Measures an execution. It is a violation if it exceeds the property's limit. */
 export function judgeWorstCase(
-  { setup, cluster, path }: Execution,
+  { setup, cluster, path }: ModelExecution,
   property: WorstCaseProperty,
 ): Ruling {
   const { name, unit } = property;

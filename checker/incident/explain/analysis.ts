@@ -20,7 +20,12 @@ import type { FactOf } from "./facts.ts";
 import { prepareLogs, type Logs } from "./logs.ts";
 import { findLongerStalls } from "./longer-stall.ts";
 import { findOutages, type ExplainedOutage } from "./outages.ts";
-import { findDifferences, resolveSettings, type Difference, type Settings } from "./settings.ts";
+import {
+  findDifferences,
+  resolveSettings,
+  type SettingDifference,
+  type Settings,
+} from "./settings.ts";
 
 export interface AnalysisOptions extends TimerOptions {
   /** The one-based number of the outage to explain. The default is an ongoing one, or the one that cost the most. */
@@ -36,7 +41,7 @@ export interface Analysis {
   readonly outage: ExplainedOutage | null;
   /** The settings at the end of that outage, or else of the logs. */
   readonly settings: Settings;
-  readonly differences: readonly Difference[];
+  readonly differences: readonly SettingDifference[];
   readonly pending: readonly PendingDisruption[];
   /** The stalls that stopped the cluster for longer than the chosen outage, but caused no election. */
   readonly longerStalls: readonly FactOf<"stalled">[];

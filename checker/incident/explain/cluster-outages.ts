@@ -22,7 +22,7 @@ import {
   findInitialLeader,
   listFactsIn,
   maxQuietTimeouts,
-  stableTimeouts,
+  outageEndTimeouts,
   type Outage,
   type Span,
 } from "./outage.ts";
@@ -181,7 +181,7 @@ function continuesLoop({ trigger }: Span, previous: Span, logs: Logs): boolean {
   const meanwhile = sliceByTime(logs.facts, previous.last.timeMs, trigger.timeMs);
   if (meanwhile.some((fact) => isKind(fact, "stopped", "failed", "started"))) return false;
   if (mayHaveRestarted(trigger.from, previous, meanwhile, logs)) return false;
-  return trigger.timeMs - previous.last.timeMs < stableTimeouts * logs.timeoutMsOf(trigger);
+  return trigger.timeMs - previous.last.timeMs < outageEndTimeouts * logs.timeoutMsOf(trigger);
 }
 
 /** Without a member's own lines, the others must have heard from it in the outage, and not lost it since. */

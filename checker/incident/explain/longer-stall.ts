@@ -7,7 +7,7 @@ import { uniqBy } from "es-toolkit";
 
 import { overlaps, sliceByTime, type FactOf } from "./facts.ts";
 import { leaveNoQuorum, type Logs } from "./logs.ts";
-import { findLeadInMs, measureOutage, stableTimeouts, type Outage } from "./outage.ts";
+import { findLeadInMs, measureOutage, outageEndTimeouts, type Outage } from "./outage.ts";
 
 type Stall = FactOf<"stalled">;
 
@@ -20,7 +20,7 @@ export function findLongerStalls(explained: Outage, all: readonly Outage[], logs
   if (length === null || explained.isOngoing) return [];
 
   // The outage may have lasted this much longer than its lines show.
-  const minMs = length.ms + stableTimeouts * explained.timeoutMs;
+  const minMs = length.ms + outageEndTimeouts * explained.timeoutMs;
   const stalls = logs.listFacts("stalled").filter(({ durationMs }) => durationMs > minMs);
   const hasOutage = (stall: Stall) =>
     all.some((outage) => overlaps(stall, findLeadInMs(outage), outage.last.timeMs));

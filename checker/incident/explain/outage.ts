@@ -51,7 +51,7 @@ export interface Outage extends Span {
 export const maxQuietTimeouts = 3;
 
 /** A leader is stable once every randomized timeout would have expired. */
-export const stableTimeouts = 2;
+export const outageEndTimeouts = 2;
 
 /** Returns the earliest time at which a fault can have caused the outage. */
 export const findLeadInMs = ({ trigger, timeoutMs }: Outage): number =>

@@ -47,7 +47,7 @@ export function listStatedVersions(processes: readonly MemberHistory[]): string[
 }
 
 /** A setting in which the members differ, and which has had a part in an outage. */
-export type Difference =
+export type SettingDifference =
   | {
       readonly kind: "unequalTimers";
       readonly fastest: MemberHistory;
@@ -63,7 +63,7 @@ export function findDifferences(
   cause: Cause,
   outage: Outage,
   { processes }: Settings,
-): Difference[] {
+): SettingDifference[] {
   return compact([findUnequalTimers(cause, outage, processes), findMixedPreVote(cause, processes)]);
 }
 
@@ -75,7 +75,7 @@ function findUnequalTimers(
   cause: Cause,
   { facts }: Outage,
   processes: readonly MemberHistory[],
-): Difference | null {
+): SettingDifference | null {
   const refusals = selectFacts(facts, "refused");
   const hasCampaignedInVain = ({ name }: MemberHistory) =>
     (cause.kind === "disruption" && cause.member === name) ||
@@ -92,7 +92,10 @@ function findUnequalTimers(
     : null;
 }
 
-function findMixedPreVote(cause: Cause, processes: readonly MemberHistory[]): Difference | null {
+function findMixedPreVote(
+  cause: Cause,
+  processes: readonly MemberHistory[],
+): SettingDifference | null {
   if (cause.kind !== "disruption") return null;
   const off = processes.filter(({ settings }) => settings.preVote === false);
   const on = processes.filter(({ settings }) => settings.preVote === true);

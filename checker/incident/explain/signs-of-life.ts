@@ -12,7 +12,7 @@ import { uniqBy } from "es-toolkit";
 
 import { isKind, selectFacts, sliceByTime, type Fact } from "./facts.ts";
 import { formQuorum, type Logs } from "./logs.ts";
-import { stableTimeouts, type Outage } from "./outage.ts";
+import { outageEndTimeouts, type Outage } from "./outage.ts";
 
 /** A follower that hears its leader until it steps down waits a whole timeout after that, less two ticks. */
 const earlyTimeouts = 0.75;
@@ -26,7 +26,7 @@ export function listTickingFollowers(stepDown: Fact, logs: Logs): Fact[] {
   const timeoutMs = logs.timeoutMsOf(stepDown);
   const around = sliceByTime(
     logs.facts,
-    timeMs - stableTimeouts * timeoutMs,
+    timeMs - outageEndTimeouts * timeoutMs,
     timeMs + earlyTimeouts * timeoutMs,
   );
 

@@ -17,7 +17,7 @@ import { isRunning, type GuidedExecution } from "./guided-execution.ts";
 import { replicateTo } from "./settle.ts";
 import { mustTimeOut } from "./tick-choices.ts";
 
-export function listFaults(execution: GuidedExecution, member: MemberIndex): Choice[] {
+export function listFaultChoices(execution: GuidedExecution, member: MemberIndex): Choice[] {
   const state = execution.members[member]!;
   if (!isRunning(state)) return [];
   if (state.node.role === "leader") return listLeaderFaults(execution, member);

@@ -26,7 +26,7 @@ import {
   type LogEpisode,
 } from "./episodes.ts";
 import { deriveInitialLogs, type InitialLeader } from "./initial-logs.ts";
-import { leaderOf, type LoggedMemberState } from "./logged-state.ts";
+import { followedLeaderOf, type LoggedMemberState } from "./logged-state.ts";
 
 /** Returns the initial state of each member, in the order of `episode.members`. */
 export function deriveEpisodeInitialState(
@@ -76,9 +76,11 @@ export function deriveEpisodeInitialState(
 /** Returns the latest leader that a member follows or, without one, just the highest term. */
 function findInitialLeader(states: readonly LoggedMemberState[]): InitialLeader {
   const termOf = ({ term }: LoggedMemberState) => term ?? 0;
-  const following = states.filter((state) => leaderOf(state) !== null && !state.isLeadMistaken);
+  const following = states.filter(
+    (state) => followedLeaderOf(state) !== null && !state.isLeadMistaken,
+  );
   const follower = maxBy(following, termOf);
-  if (follower !== undefined) return { id: leaderOf(follower), term: follower.term ?? 1 };
+  if (follower !== undefined) return { id: followedLeaderOf(follower), term: follower.term ?? 1 };
   return { id: null, term: maxBy(states, termOf)?.term ?? 1 };
 }
 

@@ -16,7 +16,7 @@ export interface LoggedMemberState {
 }
 
 /** Returns the leader that a member is known to follow, rightly or not, or null. */
-export const leaderOf = ({ lead }: LoggedMemberState): string | null =>
+export const followedLeaderOf = ({ lead }: LoggedMemberState): string | null =>
   lead === undefined || lead === noMemberId ? null : lead;
 
 /** Returns a member's state after it has printed a line. */

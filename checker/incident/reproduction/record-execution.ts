@@ -20,7 +20,7 @@ import { resolveMemberRules, type Scenario } from "#model/cluster/scenarios/scen
 import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
 import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import { stepNode } from "#model/raft/step.ts";
-import { createCluster } from "#model/reductions/compose.ts";
+import { createReducedCluster } from "#model/reductions/compose.ts";
 import type { Trace, TraceStep } from "#traces/format/documents.ts";
 import { createStepRecorder, recordTrace } from "#traces/format/record.ts";
 import { formatTimestamp } from "#checker/incident/logs/history/timestamps.ts";
@@ -34,7 +34,7 @@ import { guidedSearchConfig } from "./search-model.ts";
  * Records an execution. A trace states a claim, which `replay` verifies. One with N > 1 election rounds
  * claims to violate `ElectionRounds:N-1`, so that the number of rounds is verified too.
  */
-export async function recordExecution(
+export async function recordGuidedExecution(
   { context, scenario, time, lastStep, matchedLines }: GuidedExecution,
   variant: RaftVariant,
   limits: Limits,
@@ -46,7 +46,7 @@ export async function recordExecution(
   const rounds = steps.filter(({ isCampaign }) => isCampaign).length;
   const actions = steps.map(({ action }) => action);
   const { setup, path } = await findStrictestSetup(variant, scenario, actions, rounds, limits);
-  const cluster = createCluster(setup, stepNode);
+  const cluster = createReducedCluster(setup, stepNode);
   const machine = createUnreducedStateMachine(cluster);
 
   const reason = `the execution matches ${matchedLines} of the ${matchedLines} election lines in the logs`;

@@ -23,7 +23,7 @@ import {
   type LogEpisode,
 } from "./episodes.ts";
 import { hoistOwnVotes } from "./expected-lines.ts";
-import { leaderOf } from "./logged-state.ts";
+import { followedLeaderOf } from "./logged-state.ts";
 import { MemberCursor, type Restart } from "./member-cursor.ts";
 
 interface OrderedLogs {
@@ -127,13 +127,13 @@ class EpisodeSplitter {
 
     const states = this.#cursors.map(({ state }) => state);
     const latestTerm = Math.max(
-      ...states.map((state) => (leaderOf(state) ? (state.term ?? 0) : 0)),
+      ...states.map((state) => (followedLeaderOf(state) ? (state.term ?? 0) : 0)),
     );
     // A member whose process logs no further lines may have stopped, and need not agree.
     const running = this.#cursors.filter((cursor) => cursor.classifyNext() === "lines");
     return running.every(
       ({ state }) =>
-        leaderOf(state) !== null &&
+        followedLeaderOf(state) !== null &&
         state.lead === running[0]?.state.lead &&
         state.term === latestTerm &&
         state.isLeadMistaken !== true,

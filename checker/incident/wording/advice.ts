@@ -10,7 +10,7 @@
  *
  * The way to a change can do more harm than the outage did. For example, the first member that restarts with
  * shorter timers and without PreVote can block all elections. So advice.test.ts checks the states on the way
- * to each {@link Change}, and safeguards.test.ts demands each precaution in these texts.
+ * to each {@link AdvisedChange}, and safeguards.test.ts demands each precaution in these texts.
  *
  * What an upgrade requires besides that is left to etcd's own guides, which change with its releases.
  */
@@ -20,7 +20,7 @@ import type { IncidentReport } from "#checker/incident/schema.ts";
 import { findImpliedBugFix } from "#model/cluster/variants/releases.ts";
 import { formatList } from "#traces/util/format.ts";
 
-export type Change =
+export type AdvisedChange =
   /** `enabled` lists the members that have PreVote when the logs end. */
   | {
       readonly kind: "preVote";
@@ -47,7 +47,7 @@ export type Advice = Pick<IncidentReport, "fixes" | "steps">;
  * @param first - The members to restart before the others.
  */
 export function describeChanges(
-  changes: readonly Change[],
+  changes: readonly AdvisedChange[],
   first: readonly string[] = [],
   missingLeader: MissingLeader | null = null,
 ): Advice {
@@ -71,7 +71,7 @@ export const upgradeGuideUrl = "https://etcd.io/docs/latest/upgrades/";
 
 const sameTimers = "the same --heartbeat-interval and --election-timeout";
 
-function describeChange(change: Change): string {
+function describeChange(change: AdvisedChange): string {
   const purpose = "Enable PreVote, so that a member raises its term only if it could win.";
   switch (change.kind) {
     case "preVote": {
@@ -123,7 +123,11 @@ const untilHealthy =
  *
  * @param all - The changes that are advised together, including this one.
  */
-function listSteps(change: Change, all: readonly Change[], first: readonly string[]): string[] {
+function listSteps(
+  change: AdvisedChange,
+  all: readonly AdvisedChange[],
+  first: readonly string[],
+): string[] {
   const isOnlyChange = all.length === 1;
   const order =
     first.length === 0

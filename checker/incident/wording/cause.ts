@@ -13,7 +13,7 @@ import type { ExplainedOutage } from "#checker/incident/explain/outages.ts";
 import type { Disruption } from "#checker/incident/explain/disruption.ts";
 import { isSilenceOf } from "#checker/incident/explain/evidence.ts";
 import { selectFacts, sliceByTime } from "#checker/incident/explain/facts.ts";
-import { resolveSettings, type Difference } from "#checker/incident/explain/settings.ts";
+import { resolveSettings, type SettingDifference } from "#checker/incident/explain/settings.ts";
 import type { Statement } from "#checker/incident/schema.ts";
 import type {
   LoggedServerSettings,
@@ -134,7 +134,7 @@ function describeLostQuorum(absences: readonly Absence[], outage: ExplainedOutag
   return citeFacts(`${clauses.join(", and ")}, which left ${result}.`, evidence);
 }
 
-export function describeDifference(difference: Difference): Statement {
+export function describeSettingDifference(difference: SettingDifference): Statement {
   if (difference.kind === "mixedPreVote") {
     const { off, on } = difference;
     const text = `PreVote is enabled on ${formatNames(on)}, but not on ${formatNames(off)}.`;

@@ -12,12 +12,12 @@ import { ConcreteCluster } from "#model/cluster/concrete.ts";
 import type { Member } from "#model/cluster/member.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { NodeId } from "#model/raft/ids.ts";
-import { entriesAfter, lastIndex } from "#model/raft/log.ts";
+import { runsAfter, lastIndex } from "#model/raft/log.ts";
 import { isChangeValid, membershipOf } from "#model/raft/membership.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
 import type { FollowerReturn, BenchmarkCase } from "./cases.ts";
-import { measure, reachesMajority, isRefused, type Outcome } from "./measure.ts";
-import { combineHash, PairedRun, type Protocol } from "./paired-run.ts";
+import { measure, reachesMajority, isRefused, type Measurements } from "./measure.ts";
+import { combineHash, PairedRun, type Contender } from "./paired-run.ts";
 
 /** A cluster that has settled. */
 interface SettledCluster {
@@ -38,7 +38,7 @@ const purposes = { late: 101, settled: 102, membersByRole: 103, start: 104, abse
 export class CaseRunner {
   /** The steps of all runs so far. */
   steps = 0;
-  readonly #protocol: Protocol;
+  readonly #protocol: Contender;
   readonly #initial: readonly Member[];
   readonly #boots = new Map<number, SettledCluster | null>();
 
@@ -75,7 +75,7 @@ export class CaseRunner {
   runCase(
     benchmarkCase: BenchmarkCase,
     number: number,
-  ): { readonly boot: SettledCluster; readonly outcome: Outcome } | null {
+  ): { readonly boot: SettledCluster; readonly outcome: Measurements } | null {
     const bootNumber = benchmarkCase.kind === "restartAll" ? number % sharedBoots : number;
     if (!this.#boots.has(bootNumber)) this.#boots.set(bootNumber, this.#boot(bootNumber));
     const boot = this.#boots.get(bootNumber)!;
@@ -168,7 +168,7 @@ function applyEvent(
       if (!isChangeValid(membershipOf(leader, rules), change)) return false;
       // If only one of two variants made the change, their clusters would differ in size, and not in quality.
       const { log } = run.take({ kind: "change", member: leader.id, change })!.member.node;
-      return entriesAfter(log, lastIndex(leader.log)).some((entry) => entry.change !== undefined);
+      return runsAfter(log, lastIndex(leader.log)).some((entry) => entry.change !== undefined);
     }
   }
 }

@@ -22,7 +22,7 @@ import { DifferenceSearch, type ConfirmedDifference } from "./difference-search.
 import { isTime, type Comparison, type Difference } from "./figures.ts";
 import { maxWaitInTimeouts } from "./measure.ts";
 import { PanicError } from "./paired-run.ts";
-import { recordPanic, recordRun } from "./record-case.ts";
+import { recordPanic, recordMeasuredRun } from "./record-case.ts";
 import { subtract } from "./tally.ts";
 
 type ComparisonOutcome = { readonly steps: number } & (
@@ -96,7 +96,12 @@ export async function compareWithBase(
   const { benchmarkCase, measure, pairs } = worst;
   const losses = pairs.filter((pair) => subtract(pair, measure) > 0);
   const typical = sortBy(losses, [(pair) => subtract(pair, measure)])[losses.length >> 1]!;
-  const run = recordRun(createRecorder(benchmarkCase), benchmarkCase, typical.number, measure);
+  const run = recordMeasuredRun(
+    createRecorder(benchmarkCase),
+    benchmarkCase,
+    typical.number,
+    measure,
+  );
   if (run === undefined) return outcome;
   const example = {
     trace: run.trace,

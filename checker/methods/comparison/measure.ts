@@ -8,7 +8,7 @@
 
 import type { MemberStep } from "#model/cluster/concrete.ts";
 import { incrementIndex, type NodeId } from "#model/raft/ids.ts";
-import { lastIndex, termAt } from "#model/raft/log.ts";
+import { lastIndex, logTermAt } from "#model/raft/log.ts";
 import { listVotersAndLearners, membershipOf } from "#model/raft/membership.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import { hasQuorum } from "#model/raft/quorum.ts";
@@ -21,7 +21,7 @@ interface Measurement {
   readonly run: PairedRun;
 }
 
-export type Outcome = Readonly<Record<Measure, Measurement>>;
+export type Measurements = Readonly<Record<Measure, Measurement>>;
 
 /** After this many election timeouts, a client gives up. No time that is measured exceeds it. */
 export const maxWaitInTimeouts = 6;
@@ -30,11 +30,11 @@ export const maxWaitInTimeouts = 6;
 const minTimeouts = 2.3;
 
 /** @param target - The member to which a transfer has just been requested, if any. */
-export function measure(run: PairedRun, target: NodeId | null): Outcome {
+export function measure(run: PairedRun, target: NodeId | null): Measurements {
   const { electionTick } = run.rules;
   const start = run.now;
   const logEnds = new Map<number, number>();
-  let early: Pick<Outcome, "read" | "write"> | undefined;
+  let early: Pick<Measurements, "read" | "write"> | undefined;
   let [ticks, laggingTicks, calmTicks] = [0, 0, 0];
 
   const isCalm = () => ticks >= minTimeouts * electionTick && calmTicks >= electionTick;
@@ -118,7 +118,7 @@ const createWriter: ClientFactory = (run, onServed) => {
   run.onStep = ({ node: { id, commit, log } }) => {
     const isCommitted = (leader: NodeState): boolean =>
       commit > lastIndex(leader.log) &&
-      termAt(log, incrementIndex(lastIndex(leader.log))) === leader.term;
+      logTermAt(log, incrementIndex(lastIndex(leader.log))) === leader.term;
     if (asked.some((leader) => leader.id === id && isCommitted(leader))) onServed();
   };
   return (leader) => {

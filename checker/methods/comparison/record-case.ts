@@ -25,7 +25,7 @@ const maxRecordingCost = 30_000;
  *
  * @param runner - It must record its runs.
  */
-export function recordRun(
+export function recordMeasuredRun(
   runner: CaseRunner,
   benchmarkCase: BenchmarkCase,
   number: number,

@@ -44,7 +44,7 @@ import {
   prolongAttempt,
   recordLuckyRecovery,
   recordSuspicion,
-  searchFrom,
+  searchWayOutOf,
   shrinkAndRecord,
   type Suspect,
 } from "./suspects.ts";
@@ -169,7 +169,7 @@ async function examineSuspect(
       eventuallyRecovers,
       explainIncompleteSample(limits.findStopReason(), false),
     );
-  if (wayOut === "luck" || searchFrom(suspect.run, goal).outcome === "wayOut")
+  if (wayOut === "luck" || searchWayOutOf(suspect.run, goal).outcome === "wayOut")
     return await recordLuckyRecovery(suspect, options, steps, limits);
 
   // If the search was too large, it may still succeed once shrinking has shortened the timeouts.

@@ -45,7 +45,7 @@ export function endOutage(run: RandomRun): void {
 }
 
 /** Lets the members that are down return, and two of the others campaign in one term. */
-export function contestElection(run: RandomRun): void {
+export function startRivalCampaigns(run: RandomRun): void {
   const rivals = run.random.shuffle(run.listRunning()).slice(0, 2);
   run.down = [];
 

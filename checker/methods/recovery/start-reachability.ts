@@ -12,7 +12,7 @@ import {
   findWinner,
   hasCommittedChange,
   isVoterAfterJoint,
-  isRunning,
+  startsRunning,
   isJointNewcomer,
   listVoterSets,
   type SmallStart,
@@ -45,7 +45,7 @@ function hasMajorities(start: SmallStart): boolean {
   const { before, after } = listVoterSets(start);
   const current = hasCommittedChange(start) ? after : before;
 
-  const isMajorityRunning = holdsForQuorum(current, isRunning);
+  const isMajorityRunning = holdsForQuorum(current, startsRunning);
   const wasWinnerElected = holdsForQuorum(before, (voter) => !hasMissedTerm2(voter));
   const isCommitJustified = start.isPending || holdsForQuorum(before, hasEntry3);
   return isMajorityRunning && wasWinnerElected && isCommitJustified;
@@ -87,7 +87,7 @@ function isChangePossible(start: SmallStart): boolean {
       // A member stops once it applies its own removal. The winner would be the first to do so.
       const isWinner = findWinner(start) === findSubject(start);
       const hasCommittedRemoval = !start.isPending && hasEntry3(subject);
-      return !isRunning(subject) || (!isWinner && !hasCommittedRemoval);
+      return !startsRunning(subject) || (!isWinner && !hasCommittedRemoval);
     }
     case "enterJoint":
     case "leaveJoint":
@@ -105,7 +105,7 @@ function isJointEffectPossible(member: StartMember, start: SmallStart): boolean 
     const isAdditionPending = start.change === "enterJoint" && start.isPending;
     return member.wasNonVoter && !isAdditionPending;
   }
-  if (member.jointEffect === "remove" && isRunning(member))
+  if (member.jointEffect === "remove" && startsRunning(member))
     return !hasAppliedJointRemoval(member, start);
   return true;
 }

@@ -14,7 +14,7 @@ import type { ExecutionSource } from "#checker/methods/sampling/execution-source
 import type { FailureCollector } from "#checker/methods/sampling/failure-collector.ts";
 import {
   drawMoveCount,
-  takeMoves,
+  takeModelMoves,
   type RandomExecution,
 } from "#checker/methods/sampling/nemesis/moves.ts";
 import type { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
@@ -24,7 +24,7 @@ import { attemptRecovery } from "./attempt.ts";
 import {
   collideTimeouts,
   compactFollowers,
-  contestElection,
+  startRivalCampaigns,
   crashMinority,
   disturbIdleCluster,
   endOutage,
@@ -84,7 +84,7 @@ export class SuspectFinder {
     const nemesis = resumes ? source.resume(unusualStates) : source.beginAnew();
     const first = nemesis.execution;
     const moves = resumes ? random.drawInteger(maxMovesAfterResuming + 1) : drawMoveCount(random);
-    return { runner: nemesis.runner, states: [first, ...takeMoves(nemesis, moves)] };
+    return { runner: nemesis.runner, states: [first, ...takeModelMoves(nemesis, moves)] };
   }
 
   /** The usual attempt. If it succeeds, it is sometimes followed by another disturbance and attempt. */
@@ -101,7 +101,7 @@ export class SuspectFinder {
     // With a shorter timeout, another election soon undoes whatever a contested one leaves behind.
     const keepsLeaders = run.runner.rules.electionTick >= minStableElectionTick;
     if (missedGoal === null && keepsLeaders && this.#random.happens(rarely)) {
-      contestElection(run);
+      startRivalCampaigns(run);
       missedGoal = attemptRecovery(run);
     }
 

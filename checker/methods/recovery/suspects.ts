@@ -19,7 +19,7 @@ import type { Random } from "#checker/methods/random.ts";
 import { recordFollowed } from "#checker/methods/record-run.ts";
 import { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
 import { ScheduleState } from "#checker/methods/sampling/schedule.ts";
-import type { Failure } from "#checker/methods/sampling/shrinking/candidate.ts";
+import type { FailingExecution } from "#checker/methods/sampling/shrinking/candidate.ts";
 import { shrinkFailure } from "#checker/methods/sampling/shrinking/shrink.ts";
 import type { SamplingOptions } from "#checker/methods/sampling/starts.ts";
 import { followSchedule } from "#checker/methods/sampling/trace.ts";
@@ -47,7 +47,7 @@ const maxShrinkingProlongations = 100;
 export const estimateStates = ({ run: { runner, down } }: Suspect): number =>
   (2 * runner.rules.electionTick) ** (runner.rules.members.length - down.length);
 
-export const searchFrom = ({ runner, execution, down }: Failure, goal: RecoveryGoal) =>
+export const searchWayOutOf = ({ runner, execution, down }: FailingExecution, goal: RecoveryGoal) =>
   searchWayOut(runner.start.setup, listMembers(execution, down), goal);
 
 /** What it has taken to reach a goal. "stopped" means that a limit of the check has ended the attempts. */
@@ -110,9 +110,9 @@ export async function shrinkAndRecord(
 
   // A failed attempt first stands in for the search, which costs far more. If shrinking has lost the
   // trap that way, it starts again and searches every candidate.
-  const seemsStuck = (failure: Failure): boolean => failsAgain(failure, goal, run.random);
-  const isStuck = (failure: Failure): boolean =>
-    seemsStuck(failure) && searchFrom(failure, goal).outcome === "trap";
+  const seemsStuck = (failure: FailingExecution): boolean => failsAgain(failure, goal, run.random);
+  const isStuck = (failure: FailingExecution): boolean =>
+    seemsStuck(failure) && searchWayOutOf(failure, goal).outcome === "trap";
   for (const stillFails of [seemsStuck, isStuck]) {
     const shrunk = await shrinkFailure(original, options, stillFails, limits);
     const timeouts = shrunk.execution.nodes.map(({ timeout }) => timeout);
@@ -166,13 +166,13 @@ async function recordWayIn(
   variantSteps: VariantSteps,
   limits: Limits,
 ) {
-  const toSuspect = ({ runner, execution, down }: Failure): Suspect => ({
+  const toSuspect = ({ runner, execution, down }: FailingExecution): Suspect => ({
     run: new RandomRun(runner, run.random, execution, down),
     goal,
   });
   let prolongations = 0;
-  const seemsStuck = (failure: Failure): boolean => failsAgain(failure, goal, run.random);
-  function staysStuck(failure: Failure): boolean {
+  const seemsStuck = (failure: FailingExecution): boolean => failsAgain(failure, goal, run.random);
+  function staysStuck(failure: FailingExecution): boolean {
     if (prolongations === maxShrinkingProlongations || !seemsStuck(failure)) return false;
     prolongations += 1;
     return stuckOutcomes.includes(prolongAttempt(toSuspect(failure), variantSteps, limits));
@@ -191,7 +191,7 @@ async function recordWayIn(
 }
 
 /** Tests whether a new attempt from the end of an execution misses the same goal. */
-function failsAgain(failure: Failure, goal: RecoveryGoal, random: Random): boolean {
+function failsAgain(failure: FailingExecution, goal: RecoveryGoal, random: Random): boolean {
   const { runner, execution, down } = failure;
   const run = new RandomRun(runner, random, execution, down);
   if (goal === transferGoal)
@@ -203,7 +203,7 @@ function failsAgain(failure: Failure, goal: RecoveryGoal, random: Random): boole
 }
 
 /** Tests whether a cluster is healthy, and must be able to transfer its leadership. */
-export function isReadyForTransfer({ runner, execution, down }: Failure): boolean {
+export function isReadyForTransfer({ runner, execution, down }: FailingExecution): boolean {
   // With a shorter timeout, leaders change by themselves, which would count as a way out.
   if (runner.rules.electionTick < minStableElectionTick) return false;
   const members = listMembers(execution, down);

@@ -8,7 +8,7 @@
 import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
 import type { VariantSteps } from "#checker/core/variant-steps/step-call.ts";
 import { getCurrentCoverage } from "#checker/variants/coverage/coverage.ts";
-import type { Nemesis } from "./nemesis/nemesis.ts";
+import type { ModelNemesis } from "./nemesis/nemesis.ts";
 import { ScheduleRunner } from "./runner.ts";
 
 /** The most steps between two checks. */
@@ -30,7 +30,7 @@ export class ContractSampler {
    * @param savedKinds - The number of kinds of unusual step that it has met.
    * @throws VariantModuleContractError if a step breaks the contract.
    */
-  checkIfDue({ runner, execution }: Nemesis, steps: number, savedKinds: number): void {
+  checkIfDue({ runner, execution }: ModelNemesis, steps: number, savedKinds: number): void {
     const { checked, unchecked } = this.variantSteps;
     if (checked === unchecked) return;
 

@@ -18,7 +18,7 @@ import {
 import type { ConcreteTimeoutStepFunction } from "#model/raft/inputs.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { ScheduleRunner } from "./runner.ts";
-import type { Failure } from "./shrinking/candidate.ts";
+import type { FailingExecution } from "./shrinking/candidate.ts";
 import { shrinkFailure } from "./shrinking/shrink.ts";
 import type { SamplingOptions } from "./starts.ts";
 import { recordCounterexamples } from "./trace.ts";
@@ -29,7 +29,7 @@ export interface FailureRequest extends SamplingOptions {
   readonly maxSteps: number;
 }
 
-interface Violation extends Failure {
+interface Violation extends FailingExecution {
   readonly invariant: ClusterInvariant;
 }
 
@@ -75,7 +75,7 @@ export class FailureCollector {
   }
 
   /** Keeps an execution if it has violated an invariant. */
-  addIfViolated({ runner, execution }: Omit<Failure, "down">, stepsSoFar: number): void {
+  addIfViolated({ runner, execution }: Omit<FailingExecution, "down">, stepsSoFar: number): void {
     const invariant = execution.violated;
     if (invariant === null) return;
 
@@ -144,7 +144,7 @@ export class FailureCollector {
       (each) => rankBySeverity(each) <= rankBySeverity(found.invariant),
     );
     const runner = new ScheduleRunner(found.runner.start, shrinkingStep, asHarmful);
-    const stillFails = ({ execution }: Failure): boolean => execution.violated !== null;
+    const stillFails = ({ execution }: FailingExecution): boolean => execution.violated !== null;
     const shrunk = await shrinkFailure({ ...found, runner }, this.request, stillFails, limits);
 
     const counterexamples = recordCounterexamples(shrunk, properties, steps);
@@ -162,7 +162,10 @@ const occursInBase = (
   base !== null &&
   new ScheduleRunner(runner.start, base, [invariant]).run(execution.schedule).violated !== null;
 
-function keepsContract({ runner, execution }: Failure, { checked }: VariantSteps): boolean {
+function keepsContract(
+  { runner, execution }: FailingExecution,
+  { checked }: VariantSteps,
+): boolean {
   const [contractError] = attempt(() =>
     new ScheduleRunner(runner.start, checked, []).run(execution.schedule),
   );

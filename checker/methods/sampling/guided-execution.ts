@@ -9,18 +9,18 @@
  *     move    leader a gets the acknowledgment, and commits the entry
  *     trial   b is elected without the entry, which violates LeaderCompleteness
  *
- * A `Nemesis` holds an execution. Each function named try… returns the copy that violates an invariant,
+ * A `ModelNemesis` holds an execution. Each function named try… returns the copy that violates an invariant,
  * or null if its trials find nothing.
  */
 
 import { rarely, sometimes, usually } from "#checker/methods/random.ts";
 import type { Message } from "#model/raft/message.ts";
 import type { ExecutionSource } from "./execution-source.ts";
-import { spread } from "./nemesis/deliveries.ts";
+import { exchangeWithFaults } from "./nemesis/deliveries.ts";
 import { commitWithout } from "./nemesis/election-moves.ts";
 import { pickGroup } from "./nemesis/groups.ts";
 import { drawMoveCount, takeMove } from "./nemesis/moves.ts";
-import type { Nemesis } from "./nemesis/nemesis.ts";
+import type { ModelNemesis } from "./nemesis/nemesis.ts";
 import { isRare } from "./nemesis/network.ts";
 import { deliverAndFollowUp, tryElections, tryMinorityRead, tryStaleRead } from "./trials.ts";
 
@@ -30,7 +30,7 @@ const maxMovesAfterResuming = 7;
 const maxLateTrials = 3;
 
 /** Returns the first trial that violates an invariant, or else the execution itself. */
-export function runGuidedExecution(source: ExecutionSource): Nemesis {
+export function runGuidedExecution(source: ExecutionSource): ModelNemesis {
   const { random, nearMisses, unusualStates } = source;
   const saved = nearMisses.size > 0 && random.happens(sometimes) ? nearMisses : unusualStates;
   const resumes = saved.size > 0 && random.happens(usually);
@@ -48,7 +48,7 @@ export function runGuidedExecution(source: ExecutionSource): Nemesis {
  * A state is saved in the middle of a move, right after the interesting action. This decides what becomes
  * of the messages that were still pending then.
  */
-function finishInterruptedMove(nemesis: Nemesis): void {
+function finishInterruptedMove(nemesis: ModelNemesis): void {
   const { random, network, execution } = nemesis;
   const last = execution.lastTaken?.action;
   if (last === undefined) return;
@@ -60,11 +60,15 @@ function finishInterruptedMove(nemesis: Nemesis): void {
   } else if (random.happens(usually)) {
     // The messages reach a random group. A reply usually reaches the member that asked for it.
     const sender = last.kind === "deliver" && random.happens(usually) ? [last.message.from] : [];
-    spread(nemesis, [...pickGroup(nemesis, last.member), ...sender]);
+    exchangeWithFaults(nemesis, [...pickGroup(nemesis, last.member), ...sender]);
   }
 }
 
-function takeMovesWithTrials(source: ExecutionSource, nemesis: Nemesis, moves: number): Nemesis {
+function takeMovesWithTrials(
+  source: ExecutionSource,
+  nemesis: ModelNemesis,
+  moves: number,
+): ModelNemesis {
   for (let taken = 0; nemesis.execution.violated === null; taken += 1) {
     // These trials examine every state, including the one after the last move.
     const violating = tryElections(nemesis, source.observe) ?? tryReads(source, nemesis);
@@ -82,7 +86,10 @@ function takeMovesWithTrials(source: ExecutionSource, nemesis: Nemesis, moves: n
   return nemesis;
 }
 
-function tryReads({ observe, watcher }: ExecutionSource, nemesis: Nemesis): Nemesis | null {
+function tryReads(
+  { observe, watcher }: ExecutionSource,
+  nemesis: ModelNemesis,
+): ModelNemesis | null {
   const violating = tryStaleRead(nemesis, observe);
   if (violating !== null) return violating;
   // The second trial would waste steps on a variant that answers reads just as its base does.
@@ -90,7 +97,7 @@ function tryReads({ observe, watcher }: ExecutionSource, nemesis: Nemesis): Neme
 }
 
 /** Delivers a few old messages that the variant may mishandle, each in a trial of its own. */
-function tryLateMessages(source: ExecutionSource, nemesis: Nemesis): Nemesis | null {
+function tryLateMessages(source: ExecutionSource, nemesis: ModelNemesis): ModelNemesis | null {
   const untried = source.unusualStates.listPromisingMessages(nemesis);
   for (let i = 0; i < maxLateTrials && untried.length > 0; i += 1) {
     const violating = tryLateMessage(source, nemesis, source.random.take(untried));
@@ -101,9 +108,9 @@ function tryLateMessages(source: ExecutionSource, nemesis: Nemesis): Nemesis | n
 
 function tryLateMessage(
   source: ExecutionSource,
-  nemesis: Nemesis,
+  nemesis: ModelNemesis,
   message: Message,
-): Nemesis | null {
+): ModelNemesis | null {
   const differingBefore = source.watcher.changedSteps;
   const hasDifferedFromBase = () => source.watcher.changedSteps > differingBefore;
 

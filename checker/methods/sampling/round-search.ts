@@ -28,7 +28,7 @@ import { startPath, type ClusterStep, type Path } from "#model/cluster/path.ts";
 import type { ClusterState, ClusterTransitionSystem } from "#model/cluster/system.ts";
 import { awaitsElectionMessage } from "#model/cluster/timers/collisions.ts";
 import { lastTerm } from "#model/raft/log.ts";
-import { createCluster } from "#model/reductions/compose.ts";
+import { createReducedCluster } from "#model/reductions/compose.ts";
 import { formatCountWithNoun } from "#traces/util/format.ts";
 
 /** The search gives up after this many steps without a further round, which take a few seconds. */
@@ -44,7 +44,7 @@ export const roundSearch: Method<ClusterInvariant> = {
     const property = properties[0]!;
     const searchConfig = withoutStateSpaceReductions(withInvariantReductions(asked, property));
     const setup = { ...asked, searchConfig };
-    const cluster = createCluster(setup);
+    const cluster = createReducedCluster(setup);
 
     const walker = new RoundWalker(cluster, property.bound!.max + 1);
     const path = await walker.search(limits);

@@ -19,7 +19,7 @@ import type { NodeState } from "#model/raft/node.ts";
 import { findMostCommitted, lacksCommittedEntry } from "./log-agreement.ts";
 import { elect } from "./nemesis/election-moves.ts";
 import { listSupporters, pickQuorum } from "./nemesis/groups.ts";
-import type { Nemesis, Observer } from "./nemesis/nemesis.ts";
+import type { ModelNemesis, Observer } from "./nemesis/nemesis.ts";
 import { isRare, isWithin } from "./nemesis/network.ts";
 
 /** The first elections may only raise the candidate's term. */
@@ -32,7 +32,7 @@ const maxTrialMessages = 8;
  * Tries each election that must not succeed, but has enough supporters: that of a member which lacks a
  * committed entry, and that of a second leader in a term.
  */
-export function tryElections(nemesis: Nemesis, observer: Observer): Nemesis | null {
+export function tryElections(nemesis: ModelNemesis, observer: Observer): ModelNemesis | null {
   const { nodes } = nemesis.execution;
   const mostCommitted = findMostCommitted(nodes);
   const leaders = nodes.filter(({ role }) => role === "leader");
@@ -54,7 +54,7 @@ export function tryElections(nemesis: Nemesis, observer: Observer): Nemesis | nu
 }
 
 /** Tries a read at a member that has missed a commit, with the old messages that could confirm it. */
-export function tryStaleRead(nemesis: Nemesis, observer: Observer): Nemesis | null {
+export function tryStaleRead(nemesis: ModelNemesis, observer: Observer): ModelNemesis | null {
   const reader = pickStaleReader(nemesis);
   if (reader === null) return null;
   const { id, lead, term } = reader;
@@ -83,7 +83,10 @@ export function tryStaleRead(nemesis: Nemesis, observer: Observer): Nemesis | nu
 }
 
 /** Picks a member that knows a leader but has missed a commit, preferably a leader. Often it picks none. */
-function pickStaleReader({ random, execution: { nodes, clients } }: Nemesis): NodeState | null {
+function pickStaleReader({
+  random,
+  execution: { nodes, clients },
+}: ModelNemesis): NodeState | null {
   if (clients === undefined) return null;
   const { committed } = clients;
   const stale = nodes.filter(({ commit, lead }) => lead !== noNode && commit < committed);
@@ -99,7 +102,7 @@ function pickStaleReader({ random, execution: { nodes, clients } }: Nemesis): No
  * Asks whether a member answers a read although it cannot reach a group that could elect a leader. If it
  * does, that group elects one and commits, and the member is asked again.
  */
-export function tryMinorityRead(nemesis: Nemesis, observer: Observer): Nemesis | null {
+export function tryMinorityRead(nemesis: ModelNemesis, observer: Observer): ModelNemesis | null {
   const { random } = nemesis;
   const { nodes, clients } = nemesis.execution;
   if (clients === undefined) return null;
@@ -121,7 +124,7 @@ export function tryMinorityRead(nemesis: Nemesis, observer: Observer): Nemesis |
 }
 
 /** Gives a member a read, of which a group hears nothing. Returns whether the read is answered. */
-function readWithout(trial: Nemesis, reader: NodeId, group: readonly NodeId[]): boolean {
+function readWithout(trial: ModelNemesis, reader: NodeId, group: readonly NodeId[]): boolean {
   trial.network.delayPending();
   trial.act("read", reader);
   trial.flush(({ to }) => !group.includes(to), 4 * trial.rules.members.length);
@@ -135,7 +138,7 @@ function readWithout(trial: Nemesis, reader: NodeId, group: readonly NodeId[]): 
  * @param hasDiffered - Tests whether the variant has differed from its base since the trial began.
  */
 export function deliverAndFollowUp(
-  trial: Nemesis,
+  trial: ModelNemesis,
   message: Message,
   hasDiffered: () => boolean,
 ): void {

@@ -6,10 +6,10 @@
 import type { AnyNode, IfStatement, Node, Program, SwitchStatement } from "acorn";
 import { ancestor } from "acorn-walk";
 
-import { isWithin, listsExports } from "#checker/variants/lint/syntax.ts";
+import { liesInside, listsExports } from "#checker/variants/lint/syntax.ts";
 
 /** Code that is skipped whenever a test has a certain outcome. */
-export interface Branch {
+export interface CodeBranch {
   readonly test: AnyNode;
   readonly outcome:
     | { readonly kind: "truth"; readonly value: boolean }
@@ -26,7 +26,7 @@ export interface NamedFunction {
 /** @param visit - Its `ancestors` are the nodes around the branch, ending with the one that has the test. */
 export function forEachBranch(
   program: Program,
-  visit: (branch: Branch, ancestors: readonly AnyNode[]) => void,
+  visit: (branch: CodeBranch, ancestors: readonly AnyNode[]) => void,
 ): void {
   function visitNode(node: AnyNode, _state: unknown, ancestors: AnyNode[]): void {
     for (const branch of listBranches(node, ancestors.at(-2)!)) visit(branch, ancestors);
@@ -39,7 +39,7 @@ export function forEachBranch(
   });
 }
 
-function listBranches(node: AnyNode, parent: AnyNode): Branch[] {
+function listBranches(node: AnyNode, parent: AnyNode): CodeBranch[] {
   switch (node.type) {
     case "IfStatement":
       return listIfBranches(node, parent);
@@ -59,14 +59,14 @@ function listBranches(node: AnyNode, parent: AnyNode): Branch[] {
   }
 }
 
-const skipIf = (test: AnyNode, value: boolean, skipped: readonly Node[]): Branch => ({
+const skipIf = (test: AnyNode, value: boolean, skipped: readonly Node[]): CodeBranch => ({
   test,
   outcome: { kind: "truth", value },
   skipped,
 });
 
 /** Each arm of an `if` skips the other. One that returns also skips the rest of the block. */
-function listIfBranches(statement: IfStatement, parent: AnyNode): Branch[] {
+function listIfBranches(statement: IfStatement, parent: AnyNode): CodeBranch[] {
   const { test, consequent, alternate } = statement;
   const siblings = parent.type === "BlockStatement" ? parent.body : [];
   // A function can be called before the statement that declares it.
@@ -78,8 +78,8 @@ function listIfBranches(statement: IfStatement, parent: AnyNode): Branch[] {
 }
 
 /** A case is skipped if its label does not match, unless the case before it falls through. */
-function listCaseBranches({ discriminant, cases }: SwitchStatement): Branch[] {
-  return cases.flatMap(({ test: label, consequent }, i): Branch[] => {
+function listCaseBranches({ discriminant, cases }: SwitchStatement): CodeBranch[] {
+  return cases.flatMap(({ test: label, consequent }, i): CodeBranch[] => {
     const previousEnd = cases[i - 1]?.consequent.at(-1);
     const isEnteredAlone =
       i === 0 || returns(previousEnd) || previousEnd?.type === "BreakStatement";
@@ -100,7 +100,7 @@ export function addUnusedFunctions(
 ): Node[] {
   const off = [...skipped];
   const isNewlyOff = ({ code, uses }: NamedFunction): boolean =>
-    !off.includes(code) && uses.length > 0 && uses.every(({ node }) => isWithin(node, off));
+    !off.includes(code) && uses.length > 0 && uses.every(({ node }) => liesInside(node, off));
 
   for (let next = functions.find(isNewlyOff); next; next = functions.find(isNewlyOff))
     off.push(next.code);

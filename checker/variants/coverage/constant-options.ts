@@ -20,7 +20,7 @@ import {
   forEachBranch,
   listFunctions,
   mayRepeat,
-  type Branch,
+  type CodeBranch,
   type NamedFunction,
 } from "./branches.ts";
 
@@ -67,7 +67,7 @@ function listVariables(scope: Node): string[] {
 }
 
 /** Returns an expression of options that is true only if a branch is skipped, or null if there is none. */
-function formatCondition({ test, outcome }: Branch, nonOptions: string[]): string | null {
+function formatCondition({ test, outcome }: CodeBranch, nonOptions: string[]): string | null {
   if (outcome.kind === "truth") return formatDecision(test, outcome.value, nonOptions);
   return formatComparison(test, "!==", outcome.label, nonOptions);
 }

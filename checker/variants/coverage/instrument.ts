@@ -15,7 +15,7 @@ import type { AnyNode, Node, Program } from "acorn";
 import { ancestor } from "acorn-walk";
 import { sortBy } from "es-toolkit";
 
-import { isNamed, isWithin } from "#checker/variants/lint/syntax.ts";
+import { isNamed, liesInside } from "#checker/variants/lint/syntax.ts";
 import type { MappedScript, SourceLine } from "#checker/variants/loading/source-map.ts";
 import { toSharedPath } from "#traces/util/shared-path.ts";
 import { listAssertionCode } from "./assertion-code.ts";
@@ -92,7 +92,7 @@ function listSites(program: Program, script: MappedScript): Site[] {
   const requestCode = listRequestCode(program);
 
   return located
-    .filter(({ node, kind }) => kind !== "container" && !isWithin(node, specifications))
+    .filter(({ node, kind }) => kind !== "container" && !liesInside(node, specifications))
     .sort((a, b) => a.node.start - b.node.start)
     .map(({ node, source, line, kind }, i, { length }) => ({
       node,
@@ -100,8 +100,8 @@ function listSites(program: Program, script: MappedScript): Site[] {
       line,
       bit: 1n << BigInt(i),
       switchedOffBit: 1n << BigInt(length + i),
-      isExempt: kind === "exempt" || isWithin(node, exempt),
-      isForRequest: isWithin(node, requestCode),
+      isExempt: kind === "exempt" || liesInside(node, exempt),
+      isForRequest: liesInside(node, requestCode),
     }));
 }
 
@@ -202,7 +202,8 @@ function reportSwitchedOff(
   writeReport: (bits: bigint) => string,
 ): Insertion[] {
   let bits = 0n;
-  for (const { node, switchedOffBit } of sites) if (isWithin(node, skipped)) bits |= switchedOffBit;
+  for (const { node, switchedOffBit } of sites)
+    if (liesInside(node, skipped)) bits |= switchedOffBit;
   return bits === 0n ? [] : evaluateBefore(test, `${condition}&&${writeReport(bits)}`);
 }
 

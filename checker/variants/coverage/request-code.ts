@@ -10,7 +10,7 @@
 import type { AnyNode, Node, Program } from "acorn";
 
 import { isNamed } from "#checker/variants/lint/syntax.ts";
-import { addUnusedFunctions, forEachBranch, listFunctions, type Branch } from "./branches.ts";
+import { addUnusedFunctions, forEachBranch, listFunctions, type CodeBranch } from "./branches.ts";
 
 const requestKinds: readonly unknown[] = ["transferLeader", "readIndex"];
 
@@ -22,7 +22,7 @@ export function listRequestCode(program: Program): Node[] {
   return addUnusedFunctions(skipped, listFunctions(program));
 }
 
-const isSkippedWithoutRequest = ({ test, outcome }: Branch): boolean =>
+const isSkippedWithoutRequest = ({ test, outcome }: CodeBranch): boolean =>
   outcome.kind === "truth"
     ? evaluateWithoutRequest(test) === outcome.value
     : comparesKindWithRequest(test, outcome.label);

@@ -18,7 +18,7 @@
 import type { AnyNode, Node, Program } from "acorn";
 import { ancestor, simple } from "acorn-walk";
 
-import { hasKey, isNamed, isWithin, listsExports } from "#checker/variants/lint/syntax.ts";
+import { hasKey, isNamed, liesInside, listsExports } from "#checker/variants/lint/syntax.ts";
 
 /** A named function, class, object or array, and the places that mention its name. */
 interface Helper {
@@ -64,7 +64,7 @@ function listSpecifications(program: Program): Node[] {
   const used: string[] = [];
   simple(program, {
     MemberExpression({ property }) {
-      if (property.type === "Identifier" && !isWithin(property, specifications))
+      if (property.type === "Identifier" && !liesInside(property, specifications))
         used.push(property.name);
     },
   });
@@ -128,7 +128,7 @@ function isReachedOnlyByName(
   const { callee } = value;
   if (callee.type === "MemberExpression") return isNamed(callee.property, "freeze");
   const called = helpersAbove.filter(({ name }) => isNamed(callee, name)).map(({ code }) => code);
-  return specifications.some((specification) => isWithin(specification, called));
+  return specifications.some((specification) => liesInside(specification, called));
 }
 
 /** Returns the specifications, and every helper that they refer to, directly or through other helpers. */
@@ -140,7 +140,7 @@ function addReachableHelpers(
   // A loop over a set also visits what is added meanwhile.
   for (const user of reachable)
     for (const { code, uses } of helpers)
-      if (uses.some((use) => isWithin(use, [user]))) reachable.add(code);
+      if (uses.some((use) => liesInside(use, [user]))) reachable.add(code);
   return reachable;
 }
 
@@ -154,7 +154,7 @@ function removeSharedHelpers(
   const isShared = ({ code, uses }: Helper): boolean =>
     exempt.has(code) &&
     !specifications.includes(code) &&
-    uses.some((use) => !isWithin(use, exempt));
+    uses.some((use) => !liesInside(use, exempt));
 
   for (let shared = helpers.find(isShared); shared; shared = helpers.find(isShared))
     exempt.delete(shared.code);

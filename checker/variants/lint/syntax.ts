@@ -23,7 +23,7 @@ export function parseFunction(text: string): ParsedCode | null {
 }
 
 /** Tests whether a node is one of `containers`, or lies inside one. */
-export const isWithin = (node: Node, containers: Iterable<Node>): boolean =>
+export const liesInside = (node: Node, containers: Iterable<Node>): boolean =>
   [...containers].some(({ start, end }) => start <= node.start && node.end <= end);
 
 /** Lists the variables that the code reads, other than to export them. */

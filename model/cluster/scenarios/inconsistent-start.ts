@@ -5,7 +5,7 @@
  */
 
 import { asNodeId, noNode } from "#model/raft/ids.ts";
-import { termAt } from "#model/raft/log.ts";
+import { logTermAt } from "#model/raft/log.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import { hasQuorum } from "#model/raft/quorum.ts";
 import { termInSpec, type MemberSpec, type Scenario } from "./scenarios.ts";
@@ -39,7 +39,7 @@ export const hasFalseAcknowledgment = (nodes: readonly NodeState[]): boolean =>
     leader.progress.some(({ id, match }) => {
       const { term, log } = nodes[id - 1]!;
       const isCompacted = match < Math.max(log.base.last, leader.log.base.last);
-      const hasEntry = isCompacted || termAt(log, match) === termAt(leader.log, match);
+      const hasEntry = isCompacted || logTermAt(log, match) === logTermAt(leader.log, match);
       return match > 0 && (term < leader.term || !hasEntry);
     }),
   );

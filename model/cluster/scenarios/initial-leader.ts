@@ -19,7 +19,13 @@ import {
   type NodeId,
 } from "#model/raft/ids.ts";
 import { awaitsOwnEntry } from "#model/raft/leader.ts";
-import { createRun, findStartOfTerm, lastIndex, mergeEntryRuns, termAt } from "#model/raft/log.ts";
+import {
+  createRun,
+  findStartOfTerm,
+  lastIndex,
+  mergeEntryRuns,
+  logTermAt,
+} from "#model/raft/log.ts";
 import { listTrackedMembers } from "#model/raft/membership.ts";
 import type { Membership, NodeState, PeerProgress, RaftLog } from "#model/raft/node.ts";
 import { becomeReplicate, createPeerProgress } from "#model/raft/peer-progress.ts";
@@ -65,7 +71,7 @@ function findPendingConfIndex(node: NodeState, rules: RaftRules): LogIndex {
   const lastInherited = decrementIndex(ownFirstEntry);
 
   let pending = log.runs.findLast(({ change, last }) => change && last > commit)?.last ?? noIndex;
-  if (awaitsOwnEntry(node, rules) && termAt(log, commit) !== term)
+  if (awaitsOwnEntry(node, rules) && logTermAt(log, commit) !== term)
     pending = maxIndex(pending, ownFirstEntry);
   // Except in etcd 3.1, a new leader assumes that any entry from before its term may be a change.
   const tracksMembership = node.applied !== undefined;
@@ -90,7 +96,7 @@ export function createInitialProgress(
   const match = findCommonPrefixEnd(leaderLog, peerLog);
   // Only an entry of the leader's term shows that the peer has heard from it. Older entries show nothing,
   // since an earlier leader may still replace them. So any other peer has the record of a new leader.
-  if (termAt(leaderLog, match) !== leader.term) {
+  if (logTermAt(leaderLog, match) !== leader.term) {
     const next = findStartOfTerm(leaderLog, asTerm(leader.term));
     return { ...createProbingProgress(id, noIndex), next };
   }

@@ -1,12 +1,12 @@
 /** Takes a run through answers that a test dictates, so that a check can be tried without a library. */
 
 import type { Lane } from "#checker/adapters/protocol/pool.ts";
-import type { Answer, Command, Hello } from "#checker/adapters/protocol/schema.ts";
+import type { AdapterAnswer, Command, Hello } from "#checker/adapters/protocol/schema.ts";
 import { Run } from "#checker/adapters/run/run.ts";
 import type { StepOp } from "#checker/adapters/run/schedule.ts";
 
 /** A command such as "propose 7 at 1", and what it changes in that member's answer. */
-export type ScriptLine = readonly [command: string, changes?: Partial<Answer>];
+export type ScriptLine = readonly [command: string, changes?: Partial<AdapterAnswer>];
 
 /** Any message, which makes a member's term and vote known to others. */
 export const sends = { sent: [{ to: 1, type: "Message", body: 0 }] };
@@ -20,8 +20,8 @@ export async function runScript(
   drive?: (run: Run) => Promise<void>,
 ) {
   const commands: Command[] = [];
-  const answers: Partial<Answer>[] = [];
-  let changes: Partial<Answer> | undefined;
+  const answers: Partial<AdapterAnswer>[] = [];
+  let changes: Partial<AdapterAnswer> | undefined;
   const answer = (command: Command): string => {
     const { op, member } = command;
     commands.push(command);

@@ -3,7 +3,7 @@
 import { pick } from "es-toolkit";
 import { expect, test } from "vitest";
 
-import type { CheckOptions } from "#checker/check/check-options.ts";
+import type { QuestionOptions } from "#checker/check/check-options.ts";
 import type { Plan } from "#checker/check/plan.ts";
 import { runTask } from "#checker/check/run-task.ts";
 import type { Task } from "#checker/check/task.ts";
@@ -34,7 +34,7 @@ const findJoined = ({ tasks }: Plan): Task | undefined =>
 
 specify(
   "the tasks for safety and progress",
-  ([variant, options]: [string, CheckOptions]) =>
+  ([variant, options]: [string, QuestionOptions]) =>
     findJoined(planFor(variant, options)) ? "one" : "two",
   {
     one: {

@@ -3,7 +3,7 @@
 import { difference, uniq } from "es-toolkit";
 import { expect, test } from "vitest";
 
-import type { CheckOptions } from "#checker/check/check-options.ts";
+import type { QuestionOptions } from "#checker/check/check-options.ts";
 import { resolveVariant } from "#checker/options/setup.ts";
 import { toleratePanics } from "#checker/answer/decide-verdict.ts";
 import { planCheck, type Plan } from "#checker/check/plan.ts";
@@ -39,7 +39,7 @@ test.for([
 });
 
 test("only a quick check of a small cluster leaves out the slow proof, and only for the long lag", () => {
-  const listHurried = (options: CheckOptions) =>
+  const listHurried = (options: QuestionOptions) =>
     listIds(planFor(change, options).tasks.filter(({ skipsSlowProof }) => skipsSlowProof));
   expect(listHurried({ quick: true })).toEqual(["rejoin"]);
   expect(listHurried({ quick: true, members: 5 })).toEqual([]);
@@ -48,7 +48,7 @@ test("only a quick check of a small cluster leaves out the slow proof, and only 
 
 // One scenario
 
-test.for<CheckOptions>([
+test.for<QuestionOptions>([
   { scenario: "rejoin" },
   { set: ["mn-1.term=151"] },
   { crashes: 1 },
@@ -64,7 +64,7 @@ test.for<CheckOptions>([
 });
 
 test("with a delay, a write gets a search of a fixed size, unless the user names it", () => {
-  const planWrite = (options: CheckOptions) =>
+  const planWrite = (options: QuestionOptions) =>
     planFor(change, { delay: 1, ...options }).tasks.filter(({ properties }) =>
       properties.includes(write),
     );
@@ -84,7 +84,7 @@ test("with a delay, a write gets a search of a fixed size, unless the user names
 });
 
 test("a scenario's own list does not excuse a panic, but the user's does", () => {
-  const excuses = (options: CheckOptions) =>
+  const excuses = (options: QuestionOptions) =>
     planFor(change, { scenario: "reads", ...options }).tasks.some(({ tolerates }) =>
       tolerates?.includes("unrecordedPanic"),
     );
@@ -97,7 +97,7 @@ test("--max-entries reaches the proof of safety in a scenario with a delay", () 
   expect(tasks).toMatchObject([{ scope: { kind: "scenario", maxNewEntries: 3 } }]);
 });
 
-test.for<[CheckOptions, object]>([
+test.for<[QuestionOptions, object]>([
   [{ scenario: "partition", members: 4 }, { scenario: { name: "partition", members: 4 } }],
   [{ scenario: "rejoin", preVote: false }, { variant: { rules: { preVote: false } } }],
   [{ scenario: "rejoin", electionTimeout: 3000 }, { scenario: { electionTick: 10, tickMs: 300 } }],
@@ -146,7 +146,7 @@ test("a scenario's own list of properties switches off neither its reads nor a m
 
 specify(
   "a scenario is simulated",
-  (options: CheckOptions) => listIds(planFor(change, options).tasks).includes("simulation"),
+  (options: QuestionOptions) => listIds(planFor(change, options).tasks).includes("simulation"),
   {
     yes: { "it has no faults": { scenario: "rejoin" } },
     no: {
@@ -162,7 +162,7 @@ specify(
 
 specify(
   "the timeouts for safety and for progress",
-  (options: CheckOptions) =>
+  (options: QuestionOptions) =>
     planFor("etcd-3.6", { ...options, properties: ["NoPanic", stable] })
       .tasks.flatMap(({ setup, properties }) => properties.map(() => setup.scenario.electionTick))
       .join(" and "),
@@ -184,7 +184,7 @@ specify(
   },
 );
 
-test.for<[CheckOptions, RegExp, AnyVariant?]>([
+test.for<[QuestionOptions, RegExp, AnyVariant?]>([
   [{ delay: "async" }, /liveness needs a bound/],
   [{ skew: "async", properties: ["TimeToStableLeader:0"] }, /liveness needs a bound/],
   [

@@ -6,7 +6,7 @@ import {
   describeOptions,
   liftSettings,
   validateCheckOptions,
-  type CheckOptions,
+  type QuestionOptions,
 } from "#checker/check/check-options.ts";
 import { createQuestion, listQuestions } from "#checker/check/question.ts";
 import * as propertyFiles from "#checker/options/property-files.ts";
@@ -37,7 +37,7 @@ test("a check cannot switch off the reductions", () => {
   expect(() => validateCheckOptions({ noReduction: true })).toThrow(matchUsageError(/reduction/i));
 });
 
-test.for<[string[], CheckOptions]>([
+test.for<[string[], QuestionOptions]>([
   [["max-campaigns=12"], { maxCampaigns: 12 }],
   [["dup=1", "mn-1.dup=2"], { dup: 1, set: ["mn-1.dup=2"] }],
 ])("the settings %j become the options %j", ([set, expected]) => {
@@ -51,7 +51,7 @@ test.for<[string[], RegExp]>([
   expect(() => liftSettings({ set })).toThrow(matchUsageError(error));
 });
 
-test.for<[CheckOptions, string]>([
+test.for<[QuestionOptions, string]>([
   [{ heartbeatInterval: 50 }, "heartbeat-interval=50ms"],
   [{ electionTimeout: 500 }, "election-timeout=500ms"],
   [{ latency: 5 }, "latency=5ms"],

@@ -11,7 +11,7 @@ import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
 import { createSharedEffect } from "#model/cluster/member-transition.ts";
 import type { Member } from "#model/cluster/member.ts";
 import { startPath, type Path } from "#model/cluster/path.ts";
-import { createCluster } from "#model/reductions/compose.ts";
+import { createReducedCluster } from "#model/reductions/compose.ts";
 import { planFor, selectTasks } from "#test/support/plan.ts";
 
 /** Begins in a healthy cluster that member 1 leads. Neither variant has PreVote. A short timeout saves steps. */
@@ -19,7 +19,7 @@ function createModel(search: string) {
   const rollout = buildRollout(resolveVariant("etcd-3.4"), resolveVariant("etcd-3.5+no-prevote"));
   const { setup } = selectTasks(planFor(rollout, { electionTick: 3 }), search).tasks[0]!;
   const searchConfig = overrideSearchConfig(setup.searchConfig, { countedStepDowns: 1 });
-  return createCluster({ ...setup, searchConfig });
+  return createReducedCluster({ ...setup, searchConfig });
 }
 
 const begin = (search: string): Path => startPath(createModel(search));

@@ -8,7 +8,7 @@ import { expect, test } from "vitest";
 
 import { stepDown } from "#checker/api.ts";
 import { listBounds } from "#checker/check/list-bounds.ts";
-import type { CheckOptions } from "#checker/check/check-options.ts";
+import type { QuestionOptions } from "#checker/check/check-options.ts";
 import { afterSkippedLivelock } from "#checker/answer/decide-verdict.ts";
 import { builtInQueue, nameQueue } from "#checker/check/executors/queue-connection.ts";
 import { readAllResults } from "#checker/check/executors/queue-results.ts";
@@ -40,14 +40,14 @@ import { formatTraceTitle } from "#traces/render/from-trace.ts";
 const locate = (name: string) => (name.startsWith("etcd-") ? name : findCase(name));
 const loadRollout = (to: string, from: string) =>
   buildRollout(resolveVariant(locate(from)), resolveVariant(locate(to)));
-const plan = (to: string, from: string, options?: CheckOptions) =>
+const plan = (to: string, from: string, options?: QuestionOptions) =>
   planFor(loadRollout(to, from), options);
 
 const goalFile = "checker/examples/eventually-replicates.mjs";
 const stable = "EventuallyStableLeader";
 const healthy = "StepDowns:0";
 
-test.for<[string, string, CheckOptions, RegExp]>([
+test.for<[string, string, QuestionOptions, RegExp]>([
   ["etcd-3.6", "etcd-3.6", {}, /cannot change timers.*--set/],
   ["etcd-3.6+no-tick-advance", "etcd-3.6", {}, /differ only in how members advance/],
   ["etcd-3.6", "promised-lease", {}, /advance their timers after a restart in the same way/],
@@ -80,7 +80,7 @@ const quickSearches = {
 };
 const furtherSearches = { "any-write": 1, "default-timeout": 1, "any-order": 1 };
 
-test.for<[string, CheckOptions, Record<string, number>]>([
+test.for<[string, QuestionOptions, Record<string, number>]>([
   ["etcd-3.6", {}, { ...quickSearches, ...furtherSearches }],
   ["moved-vote", {}, { ...quickSearches, ...furtherSearches, "any-mixture": 3, "leader-last": 3 }],
   ["moved-vote", { quick: true }, quickSearches],
@@ -90,7 +90,7 @@ test.for<[string, CheckOptions, Record<string, number>]>([
   expect(countBy(ids, (id) => id.split("/")[0]!)).toEqual(expected);
 });
 
-test.for<[CheckOptions, number[]]>([
+test.for<[QuestionOptions, number[]]>([
   [{}, [5, 10]],
   [{ quick: true }, [5]],
   [{ electionTick: 7 }, [7]],
@@ -132,7 +132,7 @@ type Change = (task: Task, property: string) => Partial<Result> | false;
 
 /** Returns the screen, without its line breaks, of a check whose searches find nothing but what `change` says. */
 async function showScreen(
-  options: CheckOptions,
+  options: QuestionOptions,
   change: Change = () => false,
   to = "etcd-3.4+prevote",
 ) {
@@ -439,7 +439,7 @@ extendedTest(
 );
 
 // A new variant without PreVote passes its plain check only with that skip.
-extendedTest.for<CheckOptions>([{}, { skip: [stable] }])(
+extendedTest.for<QuestionOptions>([{}, { skip: [stable] }])(
   "with %j, a forwarded write that a mixture loses is found without PreVote",
   async (options) => {
     const search = selectTasks(

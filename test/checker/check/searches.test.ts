@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 
 import type { ScenarioFile } from "#checker/api.ts";
 import { listMemberStates } from "#checker/check/suite/allowed-clusters.ts";
-import type { CheckOptions } from "#checker/check/check-options.ts";
+import type { QuestionOptions } from "#checker/check/check-options.ts";
 import { memberDown, splitVotes, tiedVotes } from "#checker/check/suite/faults/elections.ts";
 import {
   deafLeader,
@@ -24,7 +24,7 @@ import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import { defineChange, defineModule } from "#test/checker/check/support.ts";
 import { specify } from "#test/support/specify.ts";
 
-type Case = [searches.SearchLister, CheckOptions?, RaftVariant?];
+type Case = [searches.SearchLister, QuestionOptions?, RaftVariant?];
 
 const change = toVariant(defineChange("etcd-3.6+joint"));
 const list = ([lister, options, variant = change]: Case) =>
@@ -32,7 +32,7 @@ const list = ([lister, options, variant = change]: Case) =>
 const findFirst = (given: Case) => list(given)[0]!;
 
 const sample = { steps: 1, stream: 1 };
-const inFile = (fields: Partial<ScenarioFile>): CheckOptions => ({
+const inFile = (fields: Partial<ScenarioFile>): QuestionOptions => ({
   scenario: { format: "quorate-scenario", version: 2, ...fields },
 });
 

@@ -7,7 +7,7 @@ import { isAboutSafety } from "#checker/answer/result.ts";
 import { policies } from "#checker/check/policy.ts";
 import { formatBounds } from "#checker/check/bounds.ts";
 import { listBounds } from "#checker/check/list-bounds.ts";
-import type { CheckOptions } from "#checker/check/check-options.ts";
+import type { QuestionOptions } from "#checker/check/check-options.ts";
 import type { Result } from "#checker/check/result.ts";
 import type { Task } from "#checker/check/task.ts";
 import { selectMethods } from "#checker/check/methods.ts";
@@ -104,7 +104,7 @@ test.for(["etcd-3.1.4", "etcd-3.3.14+prevote", "etcd-3.5.20"])(
 /** To find that a module allows no start, a plan tries every arrangement, which is slow. */
 const planPlainCheck = memoize((variant: AnyVariant) => planFor(variant));
 
-function describeSearch([id, variant, options]: [string, AnyVariant, CheckOptions?]): string {
+function describeSearch([id, variant, options]: [string, AnyVariant, QuestionOptions?]): string {
   const plan = options ? planFor(variant, options) : planPlainCheck(variant);
   const isWanted = ({ search }: Task | Result) => search.id === id;
   return (

@@ -1,7 +1,7 @@
 /** Asks small questions, and builds the variants and rows that several of these tests need. */
 
 import type { VariantFile, VariantModule } from "#checker/api.ts";
-import type { CheckOptions } from "#checker/check/check-options.ts";
+import type { QuestionOptions } from "#checker/check/check-options.ts";
 import { parseVariantDocument } from "#checker/options/variant-files.ts";
 import type { Plan } from "#checker/check/plan.ts";
 import { createQuestion } from "#checker/check/question.ts";
@@ -21,7 +21,7 @@ async function runAndState(plan: Plan) {
 }
 
 /** Checks one property or group. `line` is the first line of the screen. */
-export const ask = async (variant: AnyVariant, property: string, options: CheckOptions = {}) =>
+export const ask = async (variant: AnyVariant, property: string, options: QuestionOptions = {}) =>
   await runAndState(planFor(variant, { ...options, properties: [property] }));
 
 /** Runs the first search with this name (see `selectTasks`), with a fraction of its random steps. */

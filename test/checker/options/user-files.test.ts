@@ -19,7 +19,7 @@ import { adaptUserInvariant } from "#checker/core/properties/user-code/user-prop
 import { withFullStateObservation } from "#checker/core/properties/user-code/views.ts";
 import { loadUserProperties } from "#checker/options/property-files.ts";
 import { overrideSearchConfig, type SearchConfig } from "#model/cluster/config.ts";
-import { createCluster } from "#model/reductions/compose.ts";
+import { createReducedCluster } from "#model/reductions/compose.ts";
 import { listOutcomes } from "#test/checker/check/support.ts";
 import { check } from "#test/support/api.ts";
 import { buildModelSetup } from "#test/support/model.ts";
@@ -92,7 +92,7 @@ async function findsViolation(
   searchConfig: SearchConfig,
 ): Promise<boolean> {
   const setup = { ...buildModelSetup(syncRejoin.variant, syncRejoin), searchConfig };
-  const explored = await exploreStateSpace(withFullStateObservation(createCluster(setup)), {
+  const explored = await exploreStateSpace(withFullStateObservation(createReducedCluster(setup)), {
     properties: [adaptUserInvariant(property, "test")],
     limits: new Limits(),
     keepsGraph: false,

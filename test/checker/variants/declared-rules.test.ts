@@ -2,9 +2,9 @@
 
 import { describe, expect, test } from "vitest";
 
-import type { CheckOptions } from "#checker/check/check-options.ts";
+import type { QuestionOptions } from "#checker/check/check-options.ts";
 import { stateAnswer } from "#checker/check/report/answer.ts";
-import { describeDifferences } from "#checker/check/report/differences.ts";
+import { contrastRows } from "#checker/check/report/differences.ts";
 import { summarizeRow } from "#checker/check/report/json.ts";
 import { formatJunitReport } from "#checker/check/report/junit.ts";
 import { chooseHint } from "#checker/cli/output/hints.ts";
@@ -74,7 +74,7 @@ describe("the base", () => {
 
   test("is named in a comparison, with what the module lacks", () => {
     const compare = (fields: string) =>
-      describeDifferences([buildRow("etcd-3.6", []), buildRow(write(fields), [])]);
+      contrastRows([buildRow("etcd-3.6", []), buildRow(write(fields), [])]);
     expect(compare(`rules: { preVote: false }, ${idleStep}`)).toEqual([
       "mine is a module whose base is etcd-3.6+declared.",
     ]);
@@ -83,7 +83,7 @@ describe("the base", () => {
     ]);
   });
 
-  slowTest.for<[string, CheckOptions]>([
+  slowTest.for<[string, QuestionOptions]>([
     ["unknown", { scenario: "leader-down" }],
     ["fail", { set: ["preVote=false"] }],
   ])("gets no advice on declarations from one scenario (%s)", async ([verdict, options]) => {
@@ -166,7 +166,7 @@ describe("a FAIL", () => {
 });
 
 describe("an unsupported feature", () => {
-  test.for<[CheckOptions, string]>([
+  test.for<[QuestionOptions, string]>([
     [{ scenario: "reads" }, "no reads"],
     [{ properties: ["LinearizableReads"] }, "no reads"],
     [{ scenario: "replace-member" }, "no membership changes"],

@@ -24,7 +24,7 @@ import {
   type VariantStepResult,
 } from "#checker/api.ts";
 import { resolveVariant } from "#checker/options/setup.ts";
-import { createCluster } from "#model/reductions/compose.ts";
+import { createReducedCluster } from "#model/reductions/compose.ts";
 import { check } from "#test/support/api.ts";
 import { buildModelSetup } from "#test/support/model.ts";
 import { writeFile, writeModule } from "./modules.support.ts";
@@ -147,7 +147,9 @@ test("the durable fields of own survive a crash, and the others do not", () => {
   const write = (durable: string) =>
     writeFile(`export const variant = { extends: "etcd-3.4", own: { kept: 0, lost: 0 }, init: () => ({}), durable: ${durable},
       step: (node, input, rules, base) => base(node, input, rules) };`);
-  const cluster = createCluster(buildModelSetup(write('["kept"]'), { scenario: "leader-crash" }));
+  const cluster = createReducedCluster(
+    buildModelSetup(write('["kept"]'), { scenario: "leader-crash" }),
+  );
   let member = cluster.initial[0].localStates.find(({ node }) => node.role === "leader")!;
   member = { ...member, node: { ...member.node, own: { kept: 1, lost: 1 } } };
   for (const kind of ["crash", "restart"]) {

@@ -20,7 +20,7 @@ import { listDrawnNodes } from "#model/cluster/timers/open-timeouts.ts";
 import { versionField, versionOf, type Version } from "#model/cluster/variants/upgrades.ts";
 import { asNodeId } from "#model/raft/ids.ts";
 import { stepWithoutOutput, type InputWithoutTimeoutDraws } from "#model/raft/inputs.ts";
-import { createCluster } from "#model/reductions/compose.ts";
+import { createReducedCluster } from "#model/reductions/compose.ts";
 import { buildMessage, buildNode } from "#test/support/builders.ts";
 import { planFor } from "#test/support/plan.ts";
 
@@ -137,7 +137,7 @@ test.for<[Partial<VariantModule>, string[], string]>([
 
 test("every member begins old, whatever the new variant's init says", () => {
   const to = defineModule({ own: { flag: false }, init: () => ({ own: { flag: true } }) });
-  const [{ localStates }] = createCluster(buildModel(join("etcd-3.6", to))).initial;
+  const [{ localStates }] = createReducedCluster(buildModel(join("etcd-3.6", to))).initial;
   const nodes = localStates.flatMap(({ node }) => listDrawnNodes(node, 10));
   expect(uniq(nodes.map(versionOf))).toEqual(["old"]);
   expect(nodes.filter(({ own }) => own?.["flag"] === true)).toEqual([]);
@@ -152,7 +152,7 @@ test("an object that is loaded again is joined again, because its closure may ha
       crashes: 1,
       restarts: 1,
     });
-    const path = startPath(createCluster(setup));
+    const path = startPath(createReducedCluster(setup));
     path.take(({ action }) => action.kind === "crash");
     path.take(({ action }) => "upgrades" in action);
     expect(path.state.localStates.map(({ node }) => node.term)).toContain(term);

@@ -9,7 +9,7 @@ import { once } from "es-toolkit";
 import { afterAll, expect } from "vitest";
 
 import { isConfirmed } from "#checker/adapters/failures/investigate.ts";
-import type { Answer } from "#checker/adapters/protocol/schema.ts";
+import type { AdapterAnswer } from "#checker/adapters/protocol/schema.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
 import { extendedTest } from "#test/support/suite.ts";
@@ -27,12 +27,12 @@ const build = once(() => buildOpenraftAdapter(directory));
 type Command = readonly [op: string, arg?: number];
 
 /** Starts the first of `size` voters, gives it commands, and returns its last answer. */
-function ask(size: number, ...commands: readonly Command[]): Answer {
+function ask(size: number, ...commands: readonly Command[]): AdapterAnswer {
   const lines = [["reset", size] as const, ["restart"] as const, ...commands].map(([op, arg = 0]) =>
     JSON.stringify({ op, cluster: 0, member: op === "reset" ? size : 1, seed: 1, arg }),
   );
   const output = execFileSync(build(), { input: `${lines.join("\n")}\n`, encoding: "utf8" });
-  return JSON.parse(output.trimEnd().split("\n").at(-1)!) as Answer;
+  return JSON.parse(output.trimEnd().split("\n").at(-1)!) as AdapterAnswer;
 }
 
 const timeOut = Array<Command>(16).fill(["tick"]);

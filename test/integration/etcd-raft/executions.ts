@@ -12,8 +12,8 @@ import { noPanicInvariant } from "#checker/core/properties/invariants.ts";
 import { listDifferences } from "#checker/core/variant-steps/compare-steps.ts";
 import { findStepCall } from "#checker/core/variant-steps/recover-call.ts";
 import { Random } from "#checker/methods/random.ts";
-import { drawMoveCount, takeMoves } from "#checker/methods/sampling/nemesis/moves.ts";
-import { Nemesis } from "#checker/methods/sampling/nemesis/nemesis.ts";
+import { drawMoveCount, takeModelMoves } from "#checker/methods/sampling/nemesis/moves.ts";
+import { ModelNemesis } from "#checker/methods/sampling/nemesis/nemesis.ts";
 import { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
 import { drawStart } from "#checker/methods/sampling/starts.ts";
 import { listRunSteps } from "#checker/methods/sampling/trace.ts";
@@ -134,7 +134,9 @@ export function* drawExecutions(variant: RaftVariant, seed: number): Generator<E
     const start = drawStart({ ...sampling, meetsKnownBugs }, random, count % 3 === 0);
     // A runner takes a step that panics only if that violates one of its properties.
     const runner = new ScheduleRunner(start, checked, [noPanicInvariant]);
-    const execution = takeMoves(new Nemesis(runner, random), drawMoveCount(random)).at(-1)!;
+    const execution = takeModelMoves(new ModelNemesis(runner, random), drawMoveCount(random)).at(
+      -1,
+    )!;
     const steps = listRunSteps({ runner, execution, down: [] }, checked).map(
       ({ action, call }): MemberStep => {
         if (call === undefined) return toServerStep(action);

@@ -9,10 +9,13 @@ import { createMessage } from "#model/raft/message.ts";
 import { lastIndex } from "#model/raft/log.ts";
 import { incrementIndex } from "#model/raft/ids.ts";
 import { stepNode } from "#model/raft/step.ts";
-import { createCluster } from "#model/reductions/compose.ts";
+import { createReducedCluster } from "#model/reductions/compose.ts";
 
 const setup = buildModelSetup("etcd-3.4", { budgets: {}, searchConfig: {} });
-const [{ node }] = createCluster(setup).initial[0].localStates as readonly [Member, ...Member[]];
+const [{ node }] = createReducedCluster(setup).initial[0].localStates as readonly [
+  Member,
+  ...Member[],
+];
 const rules = resolveSetupRules(setup);
 
 test("a panic leaves the member unchanged and sends no messages", () => {

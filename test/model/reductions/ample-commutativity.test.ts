@@ -13,7 +13,7 @@ import { clusterStateKey } from "#model/cluster/cluster.ts";
 import { overrideSearchConfig } from "#model/cluster/config.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
-import { createCluster } from "#model/reductions/compose.ts";
+import { createReducedCluster } from "#model/reductions/compose.ts";
 import { arbitraryModelSetup } from "#test/support/random-config.ts";
 import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
 import { selectBySuite } from "#test/support/suite.ts";
@@ -127,7 +127,7 @@ function assertCommutesWithAdvance(
 }
 
 function checkRandomWalk(setup: ModelSetup, choices: readonly number[]): number {
-  const system = createCluster(setup);
+  const system = createReducedCluster(setup);
   let compared = 0;
   let [state] = system.initial as readonly State[];
   for (const choice of choices) {

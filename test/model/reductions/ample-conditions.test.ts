@@ -15,7 +15,7 @@ import { noNode, noTerm, asTerm } from "#model/raft/ids.ts";
 import type { RaftStepResult } from "#model/raft/inputs.ts";
 import { createMessage, type Message, type MessageType } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
-import { createCluster } from "#model/reductions/compose.ts";
+import { createReducedCluster } from "#model/reductions/compose.ts";
 import { isAmpleDelivery, type AmpleConditions } from "#model/reductions/partial-order.ts";
 import { computeSuccessors } from "#model/system/successors.ts";
 import { buildModelSetup } from "#test/support/model.ts";
@@ -102,7 +102,7 @@ const runs = selectBySuite({ fast: 8, slow: 150, extended: 400 });
 test("the chosen ample step commutes with every other step", async (context) => {
   let compared = 0;
   await assertForRandomSetups(context, runs, async (setup, choices) => {
-    const cluster = createCluster(setup);
+    const cluster = createReducedCluster(setup);
     let state: State = cluster.initial[0];
     for (const choice of choices) {
       const steps = listSteps(cluster, state);
@@ -120,7 +120,7 @@ test("the chosen ample step commutes with every other step", async (context) => 
   expect(compared, "no step was ample").toBeGreaterThan(0);
 });
 
-const [follower, , leader] = createCluster(
+const [follower, , leader] = createReducedCluster(
   buildModelSetup("etcd-3.4", { budgets: {}, searchConfig: {} }),
 ).initial[0].localStates.map(({ node }) => node) as [NodeState, NodeState, NodeState];
 
@@ -340,7 +340,7 @@ test("a response is not ample if a partition or the tick advance after a restart
       searchConfig,
     });
     const scenario = { ...setup.scenario, targets: [leader.id] };
-    const { initial, transitions } = createCluster({ ...setup, scenario });
+    const { initial, transitions } = createReducedCluster({ ...setup, scenario });
     const processIndex = leader.id - 1;
     const member = {
       ...initial[0].localStates[processIndex],

@@ -15,7 +15,7 @@ import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
 import { asLogIndex, asNodeId } from "#model/raft/ids.ts";
 import { createMessage, type Message } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
-import { createCluster } from "#model/reductions/compose.ts";
+import { createReducedCluster } from "#model/reductions/compose.ts";
 import { buildModelSetup } from "#test/support/model.ts";
 import { arbitraryModelSetup } from "#test/support/random-config.ts";
 import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
@@ -66,7 +66,7 @@ function walk(
   choices: readonly number[],
   visit: (system: ClusterTransitionSystem, state: State) => void,
 ): void {
-  const system = createCluster(setup);
+  const system = createReducedCluster(setup);
   let [state] = system.initial as readonly State[];
   for (const choice of choices) {
     if (state === undefined || hitsBound(system, state)) return;
@@ -96,7 +96,7 @@ test("the canonical order of unordered messages is the same for small and large 
     budgets: {},
     searchConfig: { order: "any" },
   });
-  const system = createCluster({ variant, ...setup });
+  const system = createReducedCluster({ variant, ...setup });
   const [initial] = system.initial;
   const buildResponse = (from: NodeState, index: number): Message =>
     createMessage(asNodeId(3), "MsgAppResp", from, { index: asLogIndex(index) });

@@ -9,7 +9,7 @@ import { expect, test } from "vitest";
 import type { SearchConfigOverrides } from "#model/cluster/config.ts";
 import { stepWithoutOutput, type RaftStepResult } from "#model/raft/inputs.ts";
 import type { Message } from "#model/raft/message.ts";
-import { createCluster } from "#model/reductions/compose.ts";
+import { createReducedCluster } from "#model/reductions/compose.ts";
 import { createDeadMessageTest } from "#model/reductions/dead-messages.ts";
 import { isAmpleDelivery } from "#model/reductions/partial-order.ts";
 import { selectReductions } from "#model/reductions/registry.ts";
@@ -29,7 +29,7 @@ import {
 } from "#test/support/builders.ts";
 
 const buildCluster = (...args: Parameters<typeof buildFixtureSetup>) =>
-  createCluster(buildFixtureSetup(...args));
+  createReducedCluster(buildFixtureSetup(...args));
 const withMessage = (
   node: MemberFixtureOverrides,
   ...args: Parameters<typeof buildInFlightMessage>
@@ -183,7 +183,10 @@ test("a message is not dead if it causes a panic, or answers a read", () => {
   const member = buildMember(oldVote);
   const isKept = (fields: Partial<RaftStepResult>): boolean => {
     const setup = buildFixtureSetup();
-    const cluster = createCluster(setup, (node) => ({ ...stepWithoutOutput(node), ...fields }));
+    const cluster = createReducedCluster(setup, (node) => ({
+      ...stepWithoutOutput(node),
+      ...fields,
+    }));
     const isDeadAt = createDeadMessageTest(
       cluster,
       setup.scenario,

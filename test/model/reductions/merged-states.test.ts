@@ -10,7 +10,7 @@ import type { WriteHistory } from "#model/cluster/environment.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
 import type { VersionRules } from "#model/raft/rules.ts";
 import { withWriteRenumbered } from "#model/reductions/canonical.ts";
-import { createCluster } from "#model/reductions/compose.ts";
+import { createReducedCluster } from "#model/reductions/compose.ts";
 import { listCanonicalForms } from "#model/system/successors.ts";
 import {
   buildFixtureSetup,
@@ -42,7 +42,7 @@ type Case = [MemberFixtureOverrides, SearchConfigOverrides?, Partial<VersionRule
 
 /** Returns the second member's node in the canonical form of a cluster of followers. */
 function canonicalize([member, config = progress, rules]: Case) {
-  const cluster = createCluster(buildFixtureSetup(config, {}, rules));
+  const cluster = createReducedCluster(buildFixtureSetup(config, {}, rules));
   return listForms(cluster, [{}, member, {}])[0]!.localStates[1]!.node;
 }
 
@@ -125,7 +125,7 @@ test("without an abstraction, entries of a live term stay apart from older ones"
 });
 
 test("the history of reads is renumbered, even if every member is already canonical", () => {
-  const cluster = createCluster(buildFixtureSetup({}, { budgets: { reads: 1 } }));
+  const cluster = createReducedCluster(buildFixtureSetup({}, { budgets: { reads: 1 } }));
   const members = [0, 1, 2].map(() => ({ term: 1, log: buildLog(""), commit: 0 }));
   const { committed } = listForms(cluster, members)[0]!.shared.clients!;
   expect(committed).not.toBe(cluster.initial[0].shared.clients!.committed);
@@ -134,13 +134,13 @@ test("the history of reads is renumbered, even if every member is already canoni
 
 test("with free timers, the initial state and each transition remain", () => {
   const free = { timers: "free", delay: "async", skew: "async" } as const;
-  const cluster = createCluster(buildFixtureSetup(free, { budgets: { expiries: 1 } }));
+  const cluster = createReducedCluster(buildFixtureSetup(free, { budgets: { expiries: 1 } }));
   const { transitions } = cluster.transitions(0, cluster.initial[0].localStates[0]!);
   expect(transitions.map(({ localState }) => localState.node.role)).toEqual(["candidate"]);
 });
 
 test("only a cluster whose leader can no longer change is marked as stable", () => {
-  const cluster = createCluster(buildFixtureSetup(progress));
+  const cluster = createReducedCluster(buildFixtureSetup(progress));
   const isMarked = (...members: MemberFixtureOverrides[]) =>
     listForms(cluster, members)[0]!.localStates.map((member) => member.isInStableCluster === true);
   expect(isMarked(buildLeader(), {}, {})).toEqual([true, true, true]);
@@ -151,19 +151,19 @@ test("a large gap that has shrunk is reported, or searched both as a large and a
   const log = { ...buildLog(""), runs: [{ term: 5, last: 2 ** 20 }] };
   const members = [0, 1, 2].map(() => ({ log, commit: 0 }));
   const relabel = (config: SearchConfigOverrides) => {
-    const { canonical } = createCluster(buildFixtureSetup(config));
+    const { canonical } = createReducedCluster(buildFixtureSetup(config));
     return canonical!.relabeling(
       buildMembers(members).map((each, i) => canonical!.signature(i, each)),
     );
   };
   expect(relabel(progress)!.boundHit).toBe("largeGap");
-  const forms = listForms(createCluster(buildFixtureSetup(safety)), members);
+  const forms = listForms(createReducedCluster(buildFixtureSetup(safety)), members);
   const [large, small] = forms.map(({ localStates }) => localStates[0]!.node.log.runs[0]!.last);
   expect([large! > 2 ** 20, small! < 10]).toEqual([true, true]);
 });
 
 test("a client's write stays apart from another entry at its index, after every log has lost it", () => {
-  const plain = createCluster(buildFixtureSetup({ ...progress, skew: 3 }));
+  const plain = createReducedCluster(buildFixtureSetup({ ...progress, skew: 3 }));
   const cluster = { ...plain, canonical: withWriteRenumbered(plain.canonical) };
   const members = [0, 1, 2].map(() => ({ term: 9, log: buildLog("444555"), commit: 6 }));
   function isInLog(term: number): boolean {

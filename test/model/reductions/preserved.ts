@@ -15,7 +15,7 @@ import type { Member, ObservableMemberState } from "#model/cluster/member.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { ClusterState, ClusterTransitionSystem } from "#model/cluster/system.ts";
 import { isLogAtLeastAsUpToDate, lastIndex, lastTerm } from "#model/raft/log.ts";
-import { createCluster } from "#model/reductions/compose.ts";
+import { createReducedCluster } from "#model/reductions/compose.ts";
 import { createMemberRelabeler } from "#model/reductions/relabel.ts";
 import { computeSymmetryClasses, listSymmetryPermutations } from "#model/reductions/symmetry.ts";
 import { canonicalizeState, computeSuccessors } from "#model/system/successors.ts";
@@ -26,7 +26,7 @@ import {
 import { countBisimulationClasses } from "./bisimulation.ts";
 
 export interface Model extends ModelSetup {
-  readonly stepNode?: Parameters<typeof createCluster>[1];
+  readonly stepNode?: Parameters<typeof createReducedCluster>[1];
   /** Options of the explorer, for a model that is not searched to its end. */
   readonly options?: {
     readonly properties: readonly ClusterInvariant[];
@@ -80,7 +80,7 @@ async function exploreModel(
   properties: readonly ClusterInvariant[],
   maxStates: number,
 ) {
-  const cluster = createCluster(model, model.stepNode);
+  const cluster = createReducedCluster(model, model.stepNode);
   const options = { properties, limits: { maxStates }, keepsGraph: true, ...model.options };
   const result = await exploreWithTestDefaults(cluster, options);
   const isComplete = result.frontier === 0 && result.stopReason === null;

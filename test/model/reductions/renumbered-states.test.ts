@@ -15,7 +15,7 @@ import { enqueueMessage } from "#model/cluster/inbox.ts";
 import { createMessage } from "#model/raft/message.ts";
 import { computeTermIndexRenumbering } from "#model/reductions/renumbering.ts";
 import { serializeTermIndexSignature } from "#model/reductions/term-index-signature.ts";
-import { createCluster } from "#model/reductions/compose.ts";
+import { createReducedCluster } from "#model/reductions/compose.ts";
 import type { NodeState } from "#model/raft/node.ts";
 
 type State = ClusterTransitionSystem["initial"][number];
@@ -77,7 +77,7 @@ test("mayBeSmall is set only if exactly one gap of length largeGap has shrunk, a
 });
 
 const createAsyncCluster = (): ClusterTransitionSystem =>
-  createCluster(
+  createReducedCluster(
     buildModelSetup("etcd-3.4", { budgets: {}, searchConfig: { delay: "async", skew: "async" } }),
   );
 

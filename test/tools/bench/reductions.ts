@@ -2,7 +2,7 @@
 
 import { safetyProperties } from "#checker/core/properties/properties.ts";
 import type { SearchConfigOverrides } from "#model/cluster/config.ts";
-import { createCluster } from "#model/reductions/compose.ts";
+import { createReducedCluster } from "#model/reductions/compose.ts";
 import { reductionSwitches } from "#model/reductions/registry.ts";
 import { exploreWithTestDefaults } from "#test/checker/core/explore/search-helpers.ts";
 import { buildModelSetup, type ModelSetupOptions } from "#test/support/model.ts";
@@ -30,9 +30,12 @@ export async function countStates(name: ModelName, off: SearchConfigOverrides = 
   const [variant, options]: readonly [string, ModelSetupOptions] = savingsModels[name];
   const searchConfig = { maxCampaigns: 1, symmetry: true, ...options.searchConfig, ...off };
   const setup = buildModelSetup(variant, { ...options, electionTick: 2, searchConfig });
-  const { states, transitions, violations } = await exploreWithTestDefaults(createCluster(setup), {
-    properties: safetyProperties,
-  });
+  const { states, transitions, violations } = await exploreWithTestDefaults(
+    createReducedCluster(setup),
+    {
+      properties: safetyProperties,
+    },
+  );
   if (violations.some(Boolean)) throw new Error(`${name} is unsafe with ${JSON.stringify(off)}`);
   return { states, transitions };
 }

@@ -3,7 +3,7 @@
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 
-import type { Result } from "#traces/util/result.ts";
+import type { Fallible } from "#traces/util/result.ts";
 import { parseDocument, parseTraceDocument } from "#traces/format/read.ts";
 import { serializeQuorateDocument } from "#traces/format/write.ts";
 import { toyLassoTrace } from "./toy-traces.ts";
@@ -21,7 +21,7 @@ const variant = {
   rules: {},
 };
 
-function errorOf(parsed: Result<unknown>): string {
+function errorOf(parsed: Fallible<unknown>): string {
   expect.assert(!parsed.ok, "expected a parse error");
   return parsed.error;
 }

@@ -4,7 +4,7 @@ import { isPlainObject, mapValues, omit } from "es-toolkit";
 
 import { definingTraceFields, traceSchema } from "#traces/format/documents.ts";
 import { parseDocument, parseTraceDocument, type DocumentSchema } from "#traces/format/read.ts";
-import type { Result } from "#traces/util/result.ts";
+import type { Fallible } from "#traces/util/result.ts";
 import { checkReportSchema } from "#checker/check/report/schema.ts";
 import { variantFileSchema, scenarioFileSchema } from "#traces/format/input-files.ts";
 import { logValidationReportSchema } from "#traces/format/validation-report.ts";
@@ -26,7 +26,7 @@ export const schemasByFormat: Record<string, DocumentSchema> = {
   "quorate-test-replay": replayReportSchema,
 };
 
-export const parseByFormat = (format: string, text: string): Result<unknown> =>
+export const parseByFormat = (format: string, text: string): Fallible<unknown> =>
   format === "quorate-trace"
     ? parseTraceDocument(text)
     : parseDocument(schemasByFormat[format]!, text);

@@ -11,7 +11,7 @@ import {
   createScenario,
   first,
   forEachTarget,
-  listMemberNames,
+  listDefaultNames,
   searchFirstAllowed,
   searchIfAllowed,
   third,
@@ -67,7 +67,7 @@ function listOutages(name: string, down: MemberNames, members: MemberNames): Sce
 
 /** A sample for safety restarts a member at once, so a user's invariant could miss the states with a majority down. */
 export const anyCrashes = upTo(20_000, (question) => {
-  const members = listMemberNames(listAllowedSizes(question, [usualSize])[0]);
+  const members = listDefaultNames(listAllowedSizes(question, [usualSize])[0]);
   const starts = members.map((leader) => createCrashes(leader, members));
   const fault = { id: "any-crashes", where: "if any members crash", starts, isLarge: true };
   // No liveness is asked here, so no quorum need survive.

@@ -48,9 +48,9 @@ export interface Fault {
 /** The names of a cluster's members. */
 export type MemberNames = readonly string[];
 
-export const listMemberNames = (size = usualSize): MemberNames =>
+export const listDefaultNames = (size = usualSize): MemberNames =>
   defaultMemberIdentities(size).map(({ name }) => name);
-export const [first, second, third] = listMemberNames() as [string, string, string];
+export const [first, second, third] = listDefaultNames() as [string, string, string];
 
 /** With more than three members, a search of an everyday fault may be too large to finish. */
 export const hasLargeCluster = ({ options: { members = usualSize } }: Question): boolean =>
@@ -62,7 +62,7 @@ export function forEachTarget(
   define: (target: string, members: MemberNames, question: Question) => Fault,
 ): SearchLister {
   return (question) =>
-    union([likeliest], listMemberNames()).flatMap((target) =>
+    union([likeliest], listDefaultNames()).flatMap((target) =>
       searchFirstAllowed(question, [usualSize], (members) =>
         members.includes(target) ? define(target, members, question) : null,
       ),
@@ -116,7 +116,7 @@ export function searchFirstAllowed(
   const findEvaded = () => blocked.find(({ skipReason }) => skipReason!.kind === "evaded");
   for (const size of listAllowedSizes(question, preferred)) {
     if (blocked.length > 0 && !preferred.includes(size) && findEvaded() === undefined) break;
-    const fault = define(listMemberNames(size));
+    const fault = define(listDefaultNames(size));
     if (fault === null) continue;
 
     const search = toSearch(fault, question);

@@ -14,7 +14,7 @@ import {
   excuseExclusion,
   first,
   forEachTarget,
-  listMemberNames,
+  listDefaultNames,
   searchFirstAllowed,
   searchIfAllowed,
   second,
@@ -85,7 +85,7 @@ export const soleVoter: SearchLister = (question) => {
   if (!mayHaveOutsiders && options.members !== undefined) return [];
 
   const size = options.members ?? listAllowedSizes(question, [usualSize])[0]!;
-  const members = listMemberNames(size);
+  const members = listDefaultNames(size);
   const starts = mayHaveOutsiders
     ? members.map((voter) => createSoleVoter(voter, members, variant.rules))
     : [toClusterOfOne(createSoleVoter(first, members, variant.rules))];

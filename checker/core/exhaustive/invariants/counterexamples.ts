@@ -34,7 +34,7 @@ import type { Member } from "#model/cluster/member.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { ClusterState, ClusterTransitionSystem } from "#model/cluster/system.ts";
 import { stepNode } from "#model/raft/step.ts";
-import { createCluster } from "#model/reductions/compose.ts";
+import { createReducedCluster } from "#model/reductions/compose.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { createModel, type InvariantModel } from "./request.ts";
 
@@ -149,7 +149,7 @@ function recordCounterexample(
   { setup, explored, violation }: MetViolation,
   property: ClusterInvariant,
 ): Recording {
-  const cluster = withObservationFor([property], createCluster(setup, stepNode));
+  const cluster = withObservationFor([property], createReducedCluster(setup, stepNode));
   const sawRenumberedTerms = isUserProperty(property) && cluster.canonical !== null;
 
   // Several steps may lead to the last state, of which only one violates a rule for steps.

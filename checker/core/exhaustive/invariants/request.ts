@@ -6,7 +6,7 @@ import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
 import { withObservationFor } from "#checker/core/properties/user-code/user-property.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
-import { createCluster } from "#model/reductions/compose.ts";
+import { createReducedCluster } from "#model/reductions/compose.ts";
 import { withHistory } from "./history-cluster.ts";
 
 export interface InvariantRequest {
@@ -29,7 +29,7 @@ export function createModel(
   visits: InvariantModel["visits"],
 ): InvariantModel {
   const { setup, properties } = request;
-  const plain = createCluster(setup);
+  const plain = createReducedCluster(setup);
   if (visits === "histories") return { ...request, visits, ...withHistory(plain, properties) };
   return { ...request, visits, cluster: withObservationFor(properties, plain), tests: properties };
 }

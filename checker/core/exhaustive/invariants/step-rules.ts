@@ -23,7 +23,7 @@
  * - LeaderCompleteness. An entry is first committed by a leader, together with an entry of the leader's
  *   term that a majority has acknowledged (`commitsByMajority`, `reportsTruly`). Take the first later
  *   leader that lacks the entry. One of its voters had acknowledged the entry, and has kept it, since only
- *   a leader's conflicting entry can replace it (`followsLeader`). That voter grants its vote only to a log
+ *   a leader's conflicting entry can replace it (`dropsOnlyReplaced`). That voter grants its vote only to a log
  *   that is as up to date (`votesForLaterLog`), which then has the entry too.
  * - StateMachineSafety and CommittedEntriesSurvive. A member commits or replaces entries only as the
  *   leader of its term has them, and that leader has all that was committed before. Neither argument
@@ -39,7 +39,7 @@ import {
 } from "#model/cluster/scenarios/inconsistent-start.ts";
 import type { Scenario } from "#model/cluster/scenarios/scenarios.ts";
 import { noNode, type NodeId } from "#model/raft/ids.ts";
-import { isLogAtLeastAsUpToDate, lastIndex, lastTerm, termAt } from "#model/raft/log.ts";
+import { isLogAtLeastAsUpToDate, lastIndex, lastTerm, logTermAt } from "#model/raft/log.ts";
 import type { Message } from "#model/raft/message.ts";
 import type { LogEntryRun, NodeState, RaftLog } from "#model/raft/node.ts";
 import { quorumSize } from "#model/raft/quorum.ts";
@@ -207,7 +207,7 @@ export const copiesEntries: StepRule = {
   },
 };
 
-export const followsLeader: StepRule = {
+export const dropsOnlyReplaced: StepRule = {
   otherwise: "a member drops entries that its leader has not replaced",
   isObeyed(step) {
     const { before, after, sent } = step;
@@ -279,7 +279,7 @@ export const commitsByMajority: StepRule = {
     if (commit <= step.before.commit) return true;
     if (actsAsLeader(step)) {
       const hasEntry = (id: NodeId): boolean => findAcknowledgedIndex(step, id) >= commit;
-      return termAt(log, commit) === term && isMajority(voters, hasEntry);
+      return logTermAt(log, commit) === term && isMajority(voters, hasEntry);
     }
     const message = findCurrentMessage(step);
     if (message?.type === "MsgHeartbeat") return commit <= message.commit;
@@ -306,7 +306,7 @@ const oneLeader = [
 const wholeProof = [
   ...oneLeader,
   copiesEntries,
-  followsLeader,
+  dropsOnlyReplaced,
   votesForLaterLog,
   reportsTruly,
   commitsByMajority,

@@ -40,7 +40,7 @@ export const followFromTermOrder: readonly ClusterInvariant[] = [
 export const assumptionsOfTermOrder = [
   rules.keepsTerm,
   rules.copiesEntries,
-  rules.followsLeader,
+  rules.dropsOnlyReplaced,
   rules.keepsCommitIndex,
 ];
 

@@ -9,7 +9,7 @@
 import { omit, sortBy } from "es-toolkit";
 
 import type { ModelSetup } from "#model/cluster/setup.ts";
-import { createCluster } from "#model/reductions/compose.ts";
+import { createReducedCluster } from "#model/reductions/compose.ts";
 import { recordTrace } from "#traces/format/record.ts";
 import { withoutStateSpaceReductions } from "#checker/core/exhaustive/reductions.ts";
 import { createUnreducedStateMachine } from "#checker/core/exhaustive/traces/concretize.ts";
@@ -50,7 +50,7 @@ export function listViolatedAtStart(setup: ModelSetup): string[] {
 
 function inspectStart(given: ModelSetup, skipped: readonly string[]) {
   const setup = { ...given, searchConfig: withoutStateSpaceReductions(given.searchConfig) };
-  const cluster = createCluster(setup);
+  const cluster = createReducedCluster(setup);
   const machine = createUnreducedStateMachine(cluster);
 
   const invariants = safetyProperties.filter(({ name }) => !skipped.includes(name));

@@ -25,7 +25,7 @@ import {
   getQuorum,
   refute,
   type Confirmation,
-  type Execution,
+  type ModelExecution,
   type LivenessProperty,
   type Ruling,
 } from "#checker/core/judge/ruling.ts";
@@ -44,7 +44,7 @@ export const forcedLivelockNote =
 
 /** Returns the confirmation if chance plays no part in it or cannot end the violation, and otherwise an objection. */
 export function confirmForcedLivelock(
-  execution: Execution,
+  execution: ModelExecution,
   confirmation: Confirmation,
   property: Property | null,
 ): Ruling {
@@ -66,7 +66,7 @@ export function confirmForcedLivelock(
 }
 
 function searchForcedViolation(
-  execution: Execution,
+  execution: ModelExecution,
   property: NonNullable<LivenessProperty>,
 ): SearchAnswer {
   // A user's condition may read what the abstraction hides.
@@ -87,7 +87,7 @@ function searchForcedViolation(
 
 function hasForcedViolation(
   explored: ClusterSearchResult,
-  execution: Execution,
+  execution: ModelExecution,
   property: NonNullable<LivenessProperty>,
 ): boolean {
   const graph = explored.graph!;

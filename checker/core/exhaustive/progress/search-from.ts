@@ -4,7 +4,7 @@ import { overrideSearchConfig, type SearchConfigOverrides } from "#model/cluster
 import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { ClusterState } from "#model/cluster/system.ts";
-import { createCluster } from "#model/reductions/compose.ts";
+import { createReducedCluster } from "#model/reductions/compose.ts";
 import type { ClusterSearchResult } from "#checker/core/exhaustive/incompleteness.ts";
 import { searchBreadthFirst } from "#checker/core/explore/bfs.ts";
 import { summarizeSearch } from "#checker/core/explore/explore.ts";
@@ -32,7 +32,7 @@ export function searchFrom(
   reductions: SearchConfigOverrides = { abstraction: "progress" },
 ): SearchAnswer {
   const searchConfig = overrideSearchConfig(setup.searchConfig, { symmetry: false, ...reductions });
-  const cluster = createCluster({ ...setup, searchConfig });
+  const cluster = createReducedCluster({ ...setup, searchConfig });
   const system = { ...excludeSteps(cluster, excludedLabels), initial };
   const search = new Exploration(system, { properties: [], keepsGraph: true });
 
@@ -55,7 +55,7 @@ export function searchFrom(
 }
 
 /** Returns a cluster that takes no step with any of these labels. */
-function excludeSteps(cluster: ReturnType<typeof createCluster>, excludedLabels: number) {
+function excludeSteps(cluster: ReturnType<typeof createReducedCluster>, excludedLabels: number) {
   return {
     ...cluster,
     findExcludedLabels: (state: ClusterState) =>

@@ -38,7 +38,7 @@ import {
 import { overrideSearchConfig } from "#model/cluster/config.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
-import { createCluster } from "#model/reductions/compose.ts";
+import { createReducedCluster } from "#model/reductions/compose.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { replayTraceSteps } from "#traces/format/replay.ts";
 import { analyzeGoal } from "./goal-analysis.ts";
@@ -70,7 +70,7 @@ async function searchOnce(
   property: UserLivenessProperty,
   limits: Limits,
 ): Promise<MethodOutcome> {
-  const cluster = createCluster(setup);
+  const cluster = createReducedCluster(setup);
   const search = { setup, cluster, explored: await exploreStateGraph(cluster, limits) };
   return { searches: [toStatistics(search)], findings: [decideProperty(search, property)] };
 }

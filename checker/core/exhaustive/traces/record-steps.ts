@@ -3,7 +3,7 @@
 import { basename } from "node:path";
 
 import type { Violation } from "#checker/core/judge/invariants.ts";
-import type { Execution } from "#checker/core/judge/ruling.ts";
+import type { ModelExecution } from "#checker/core/judge/ruling.ts";
 import { isUserProperty } from "#checker/core/properties/user-code/user-property.ts";
 import { markDifferencesOnPath } from "#checker/core/variant-steps/differences.ts";
 import { getVariantSteps } from "#checker/core/variant-steps/loaded-module.ts";
@@ -25,7 +25,10 @@ export function recordSteps(
 }
 
 /** Records an execution up to the step in which it violates an invariant. */
-export function recordViolation({ setup, cluster, path }: Execution, violation: Violation): Trace {
+export function recordViolation(
+  { setup, cluster, path }: ModelExecution,
+  violation: Violation,
+): Trace {
   const { invariant, reason } = violation;
   const claim = isUserProperty(invariant)
     ? { ...violation.claim, propertyFile: basename(invariant.origin) }

@@ -5,7 +5,7 @@
 
 import { attempt, attemptAsync, compact, sortBy } from "es-toolkit";
 
-import { readRows, type Row } from "#traces/files/rows.ts";
+import { readRows, type TextRow } from "#traces/files/rows.ts";
 import type { StreamedLogFile } from "#traces/files/sources.ts";
 import { NotALogError, NotTextError } from "#traces/files/text.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
@@ -54,7 +54,7 @@ async function readFile(
   const unwrapper = new Unwrapper((line) => parser.add(line), parser);
   let rows = 0;
   let hasSuppression = false;
-  function readRow(row: Row): void {
+  function readRow(row: TextRow): void {
     rows = row.number;
     if (rows <= maxHeaderRows) rejectOtherDocument(row.text);
     if (!hasSuppression && suppressionNotice.test(row.text)) {

@@ -11,11 +11,11 @@ import { partition, uniq } from "es-toolkit";
 import { dropCommonDomain } from "#checker/incident/logs/history/common-domain.ts";
 import type { MemberAlias } from "#checker/incident/logs/history/history.ts";
 import type { MemberKey, MemberName } from "#checker/incident/logs/history/identifiers.ts";
-import { err, type Result } from "#traces/util/result.ts";
+import { err, type Fallible } from "#traces/util/result.ts";
 import { inferMemberNameFromPath } from "./origin.ts";
 import type { LogRecord, MemberLogRecords } from "./record.ts";
 
-export type MemberNames = ReadonlyMap<MemberKey, MemberName>;
+export type NamesByKey = ReadonlyMap<MemberKey, MemberName>;
 
 /**
  * Returns the name to display for each member. One for which no usable name is found has no entry.
@@ -27,7 +27,7 @@ export function assignMemberNames(
   memberLogs: readonly MemberLogRecords[],
   unattributed: readonly LogRecord[],
   userAliases: readonly MemberAlias[],
-): MemberNames {
+): NamesByKey {
   const names = mapIdsToNames([...memberLogs.flatMap(({ records }) => records), ...unattributed]);
   for (const { id, name } of userAliases) names.set(id, name);
 
@@ -49,7 +49,7 @@ export function assignMemberNames(
 }
 
 /** A member that is replaced passes its name to a new ID, which becomes "infra1 (4bc7141c11bf71da)". */
-function distinguishNames(entries: readonly (readonly [MemberKey, MemberName])[]): MemberNames {
+function distinguishNames(entries: readonly (readonly [MemberKey, MemberName])[]): NamesByKey {
   const names = new Map<MemberKey, MemberName>();
   const taken = new Set<MemberName>();
   for (const [id, name] of entries) {
@@ -96,7 +96,7 @@ type NameGuesser = (
  */
 function guessMissingNames(
   memberLogs: readonly MemberLogRecords[],
-  names: MemberNames,
+  names: NamesByKey,
   guessName: NameGuesser,
 ): { id: MemberKey; name: MemberName }[] {
   const unnamedIds = uniq(memberLogs.map(({ id }) => id)).filter((id) => !names.has(id));
@@ -160,7 +160,7 @@ function isUsableName(name: MemberName): boolean {
  * Parses a `--member` value of the form NAME=ID. The ID is normalized to the form in which Raft logs
  * it: in lower case, and without `0x` or leading zeros.
  */
-export function parseMemberAlias(text: string): Result<MemberAlias> {
+export function parseMemberAlias(text: string): Fallible<MemberAlias> {
   const [, name, id] = /^([^=\s]+)=(?:0x)?0*([0-9a-fA-F]{1,16})$/.exec(text) ?? [];
   if (name === undefined || id === undefined) {
     return err(

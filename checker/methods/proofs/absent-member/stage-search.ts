@@ -11,7 +11,7 @@
 import { sumBy } from "es-toolkit";
 
 /** Nodes and inputs are interned, and referred to by their numbers. */
-export type NodeNumber = number;
+export type StageNodeNumber = number;
 export type InputNumber = number;
 
 /** A member's ID minus one. */
@@ -21,16 +21,16 @@ type MemberIndex = number;
  * The possible nodes and inputs of each member, given a fixed number of client writes and a fixed
  * log for each member. Each array has one element per member.
  */
-export interface Stage {
+export interface ProofStage {
   readonly writes: number;
   readonly logs: readonly string[];
-  readonly nodes: readonly Set<NodeNumber>[];
+  readonly nodes: readonly Set<StageNodeNumber>[];
   readonly inputs: readonly Set<InputNumber>[];
 }
 
 export interface LocalTransition {
   readonly member: MemberIndex;
-  readonly target: NodeNumber;
+  readonly target: StageNodeNumber;
   /** The key of the target's log. */
   readonly log: string;
   readonly isWrite: boolean;
@@ -42,19 +42,19 @@ type StageExits = Map<string, LocalTransition[]>;
 
 /** Lists the results of an input at a node, after the given number of writes. */
 type ListTransitions = (
-  node: NodeNumber,
+  node: StageNodeNumber,
   input: InputNumber,
   writes: number,
 ) => readonly LocalTransition[];
 
 export class StageSearch {
-  readonly #stages = new Map<string, Stage>();
-  readonly #queue = new Set<Stage>();
+  readonly #stages = new Map<string, ProofStage>();
+  readonly #queue = new Set<ProofStage>();
 
   constructor(private readonly listTransitions: ListTransitions) {}
 
   /** Calls `listTransitions` for every reachable node and input. Yields after each node. */
-  *run(first: Stage): Generator<void> {
+  *run(first: ProofStage): Generator<void> {
     this.#merge(first);
     // A stage returns to the queue whenever another one adds to it.
     for (const stage of this.#queue) {
@@ -69,9 +69,9 @@ export class StageSearch {
    * Applies every input of a stage to every node of its member, until that adds no node and no input.
    * Collects the transitions that leave the stage in `exits`.
    */
-  *#close(stage: Stage, exits: StageExits): Generator<void> {
+  *#close(stage: ProofStage, exits: StageExits): Generator<void> {
     // Sets keep their order, so the inputs that a node has not had yet are those after this count.
-    const appliedInputCounts = new Map<NodeNumber, number>();
+    const appliedInputCounts = new Map<StageNodeNumber, number>();
     let sizeBefore: number;
     do {
       sizeBefore = countNodesAndInputs(stage);
@@ -88,8 +88,8 @@ export class StageSearch {
   }
 
   #applyInputs(
-    stage: Stage,
-    node: NodeNumber,
+    stage: ProofStage,
+    node: StageNodeNumber,
     inputs: readonly InputNumber[],
     exits: StageExits,
   ): void {
@@ -100,7 +100,7 @@ export class StageSearch {
   }
 
   /** Adds a stage, or adds its nodes and inputs to the known one with the same writes and logs. */
-  #merge(added: Stage): void {
+  #merge(added: ProofStage): void {
     const key = [added.writes, ...added.logs].join(" ");
     const known = this.#stages.get(key);
     if (known === undefined) {
@@ -117,11 +117,11 @@ export class StageSearch {
   }
 }
 
-const countNodesAndInputs = ({ nodes, inputs }: Stage): number =>
+const countNodesAndInputs = ({ nodes, inputs }: ProofStage): number =>
   sumBy([...nodes, ...inputs], ({ size }) => size);
 
 /** Adds the result of a transition to its stage, or to `exits` if it changes a log or is a write. */
-function addTransition(stage: Stage, transition: LocalTransition, exits: StageExits): void {
+function addTransition(stage: ProofStage, transition: LocalTransition, exits: StageExits): void {
   const { member, target, log, isWrite, sent } = transition;
   if (isWrite || log !== stage.logs[member]) {
     const key = `${member} ${log} ${isWrite}`;
@@ -134,7 +134,7 @@ function addTransition(stage: Stage, transition: LocalTransition, exits: StageEx
 }
 
 /** Returns the stage to which a group of exits leads. The other members keep their nodes, and all keep their inputs. */
-function enterNextStage(stage: Stage, transitions: readonly LocalTransition[]): Stage {
+function enterNextStage(stage: ProofStage, transitions: readonly LocalTransition[]): ProofStage {
   const { member, log, isWrite } = transitions[0]!;
   const inputs = stage.inputs.map((known) => new Set(known));
   for (const { receiver, input } of transitions.flatMap(({ sent }) => sent))

@@ -21,7 +21,7 @@ import {
   createAbstractFollower,
   earlierTermsPlaceholder,
   onlyElectableNodeId,
-  stepDown,
+  asLeaderlessFollower,
   type LogAndCommitIndex,
 } from "./term-model.ts";
 
@@ -58,7 +58,7 @@ export class AbstractMembers {
     for (const lower of this.cuts.ends.filter((cut) => cut <= commit)) {
       const replica = { log, commit: lower };
       const node = createAbstractFollower(sharedId, replica, earlierTermsPlaceholder, rules);
-      nodes.push(node, ...votes.map((vote) => ({ ...stepDown(node, rules), vote })));
+      nodes.push(node, ...votes.map((vote) => ({ ...asLeaderlessFollower(node, rules), vote })));
     }
     return this.toSet(nodes);
   }

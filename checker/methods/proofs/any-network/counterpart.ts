@@ -40,7 +40,7 @@ import {
   listRivalVoteRequests,
   listRunsWithSnapshot,
   listSpontaneousInputs,
-  stepDown,
+  asLeaderlessFollower,
   tickInput,
 } from "./term-model.ts";
 
@@ -144,7 +144,7 @@ function isIdleOrStepsDown(step: TranslatedStep, rules: RaftRules): boolean {
   const { source } = step;
   const isInTerm = source.term >= currentTermPlaceholder;
   if (isInTerm && covers(stepWithoutOutput(source), step)) return true;
-  return covers(stepWithoutOutput(stepDown(source, rules)), step);
+  return covers(stepWithoutOutput(asLeaderlessFollower(source, rules)), step);
 }
 
 /** The search does not deliver other messages, so those may do only what a node can do by itself. */

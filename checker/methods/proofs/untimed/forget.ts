@@ -26,8 +26,8 @@ import { isResponseType } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import { ProofFailure } from "#checker/core/findings/method.ts";
 import type { UntimedMessage, UntimedNode } from "./interner.ts";
-import { hasRunningLeader, listReactions, type UntimedCluster } from "./silence.ts";
-import { copyMember, memberWithId, type UntimedMember, type UntimedState } from "./state.ts";
+import { hasRunningLeader, listHandlingSteps, type UntimedCluster } from "./silence.ts";
+import { copyUntimedMember, memberWithId, type UntimedMember, type UntimedState } from "./state.ts";
 
 /**
  * Drops obsolete responses, tallies and votes. Also forgets the silence of each member that has no
@@ -45,9 +45,9 @@ export function forgetPast(cluster: UntimedCluster, state: UntimedState): Untime
     const silence = hasRunningLeader(member, state.members) ? member.silence : cluster.silenceLimit;
     if (messages.length === 0) {
       const node = forgetElection(cluster, member.node, state.members);
-      members[i] = copyMember(member, { node, silence, isLeaseExpired: false });
+      members[i] = copyUntimedMember(member, { node, silence, isLeaseExpired: false });
     } else if (silence !== member.silence) {
-      members[i] = copyMember(member, { silence });
+      members[i] = copyUntimedMember(member, { silence });
     }
   }
   return { members, messages, budget: state.budget };
@@ -99,7 +99,7 @@ export function isObsolete(
   if (cluster.steps.isModule || !isResponseType(message.type)) return false;
   if (raisesTerm(message, receiver.node.term) || isAwaited(message, receiver)) return false;
 
-  const isIgnored = listReactions(cluster, receiver, message).every(
+  const isIgnored = listHandlingSteps(cluster, receiver, message).every(
     ({ node, sent, resetsTimer }) => node === receiver.node && sent.length === 0 && !resetsTimer,
   );
   if (!isIgnored)

@@ -15,7 +15,7 @@ import { observeNode, unreadSharedState } from "#checker/methods/sampling/observ
 import type { UntimedNode } from "./interner.ts";
 import { toModelMembers, type UntimedState } from "./state.ts";
 
-export class InvariantMonitor {
+export class UntimedMonitor {
   readonly #unviolated: Set<ClusterInvariant>;
   readonly #exercised = new Set<ClusterInvariant>();
   readonly #checkedObservations: RowTable;

@@ -79,7 +79,7 @@ export function findHub(messages: readonly UntimedMessage[]): number | null {
 export const toModelMembers = ({ members }: UntimedState): Member[] =>
   members.map(({ node, up, isolated }) => ({ ...createMember(node.state), up, isolated }));
 
-export const copyMember = (
+export const copyUntimedMember = (
   member: UntimedMember,
   changes: Partial<UntimedMember>,
 ): UntimedMember => ({
@@ -98,7 +98,9 @@ export const updateMember = (
   index: number,
   changes: Partial<UntimedMember>,
 ): UntimedState => ({
-  members: state.members.map((member, i) => (i === index ? copyMember(member, changes) : member)),
+  members: state.members.map((member, i) =>
+    i === index ? copyUntimedMember(member, changes) : member,
+  ),
   messages: state.messages,
   budget: state.budget,
 });

@@ -11,7 +11,7 @@ import type { NodeState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import { stepNodeUnfrozen } from "#model/raft/step.ts";
 import type { MonitoredStep } from "#checker/core/exhaustive/invariants/step-rules.ts";
-import { isMessage, type Trigger, type UntimedNode, type UntimedStep } from "./interner.ts";
+import { isMessageTrigger, type Trigger, type UntimedNode, type UntimedStep } from "./interner.ts";
 import { assertQuietTicks, assertSymmetric, type UntimedStepFunction } from "./step-assumptions.ts";
 
 /** The code that the proof runs: the built-in rules, or a user's module (module.ts). */
@@ -59,7 +59,7 @@ export class StepAuditor {
   /** Checks a result that no earlier call for this node and trigger has had. */
   checkNewStep(node: UntimedNode, trigger: Trigger, call: TimedCall, step: UntimedStep): void {
     const { before, input, rules } = call;
-    const received = isMessage(trigger) ? trigger.message : undefined;
+    const received = isMessageTrigger(trigger) ? trigger.message : undefined;
     const sent = step.sent.map(({ message }) => message);
     this.onStep({ before, received, after: step.node.state, sent }, trigger !== "restart");
     this.protocol.audit?.(before, input, rules);
@@ -67,7 +67,7 @@ export class StepAuditor {
     // module.ts tests every call of a module for symmetry. For the built-in rules, one test covers all
     // nodes and messages with the same *shape*, which is their content apart from member IDs.
     if (!this.isSymmetric || this.isModule) return;
-    const shapes = `${node.shape} ${isMessage(trigger) ? trigger.shape : trigger}`;
+    const shapes = `${node.shape} ${isMessageTrigger(trigger) ? trigger.shape : trigger}`;
     if (this.#symmetricShapes.has(shapes)) return;
     this.#symmetricShapes.add(shapes);
     assertSymmetric(this.protocol.step, before, input, rules);

@@ -23,7 +23,7 @@ import { copyNode } from "#model/raft/update.ts";
 import { keepsEntries } from "#checker/core/exhaustive/delivery-order.ts";
 import { ProofFailure } from "#checker/core/findings/method.ts";
 import {
-  isMessage,
+  isMessageTrigger,
   type Trigger,
   type UntimedInterner,
   type UntimedNode,
@@ -102,7 +102,7 @@ export class StepRunner {
 }
 
 function toInput(trigger: Trigger, rules: RaftRules): InputWithoutTimeoutDraws {
-  if (isMessage(trigger)) return { kind: "deliver", message: trigger.message };
+  if (isMessageTrigger(trigger)) return { kind: "deliver", message: trigger.message };
   switch (trigger) {
     case "propose":
       return { kind: "propose" };

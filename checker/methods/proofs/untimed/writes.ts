@@ -24,7 +24,7 @@ import { noNode } from "#model/raft/ids.ts";
 import { lastTerm } from "#model/raft/log.ts";
 import { isReductionApplicable } from "#model/reductions/applicability.ts";
 import type { UntimedMessage, UntimedNode } from "./interner.ts";
-import { listReactions, type UntimedCluster } from "./silence.ts";
+import { listHandlingSteps, type UntimedCluster } from "./silence.ts";
 import { findHub, type UntimedMember, type UntimedState } from "./state.ts";
 
 /** Tests whether member `i` is offered a write. */
@@ -126,7 +126,7 @@ function refuses(
 ): boolean {
   const { node } = voter;
   if (node.lead !== leader.state.id || lastTerm(node.state.log) !== leader.term) return false;
-  const reactions = listReactions(cluster, voter, request);
+  const reactions = listHandlingSteps(cluster, voter, request);
   if (reactions.length !== 1) return false;
 
   const { isPossibleInLease, resetsTimer, node: after, sent } = reactions[0]!;

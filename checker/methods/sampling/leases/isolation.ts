@@ -10,7 +10,7 @@
  */
 
 import { rarely, sometimes, usually } from "#checker/methods/random.ts";
-import type { Nemesis } from "#checker/methods/sampling/nemesis/nemesis.ts";
+import type { ModelNemesis } from "#checker/methods/sampling/nemesis/nemesis.ts";
 import type { MessageFilter } from "#checker/methods/sampling/nemesis/network.ts";
 import type { NodeId } from "#model/raft/ids.ts";
 import { releaseMessages, type LeaseReader } from "./lease-reader.ts";
@@ -36,7 +36,7 @@ export class Isolation {
   #ticks = 0;
 
   constructor(
-    private readonly nemesis: Nemesis,
+    private readonly nemesis: ModelNemesis,
     private readonly reader: LeaseReader,
   ) {
     const { random, rules, runner } = nemesis;

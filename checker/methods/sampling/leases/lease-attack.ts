@@ -14,7 +14,7 @@
  */
 
 import { sometimes, usually } from "#checker/methods/random.ts";
-import type { Nemesis } from "#checker/methods/sampling/nemesis/nemesis.ts";
+import type { ModelNemesis } from "#checker/methods/sampling/nemesis/nemesis.ts";
 import { request } from "#checker/methods/sampling/nemesis/requests.ts";
 import type { NodeId } from "#model/raft/ids.ts";
 import { Isolation } from "./isolation.ts";
@@ -28,7 +28,7 @@ type Disturbance = (typeof disturbances)[number];
 const maxRepetitions = 3;
 
 /** Extends the execution of `nemesis` by one attack. */
-export function attackLease(nemesis: Nemesis, reader: LeaseReader): void {
+export function attackLease(nemesis: ModelNemesis, reader: LeaseReader): void {
   const { random, rules } = nemesis;
   const maybeRenew = (): void => {
     if (!reader.hasLease() && random.happens(usually)) reader.renew();
@@ -52,14 +52,14 @@ export function attackLease(nemesis: Nemesis, reader: LeaseReader): void {
  * Lets time pass, and delivers only the messages that keep the lease alive. Some bugs need a peer that has
  * not heard from the reader for a while.
  */
-function holdLease(nemesis: Nemesis, reader: LeaseReader, ticks: number): void {
+function holdLease(nemesis: ModelNemesis, reader: LeaseReader, ticks: number): void {
   for (let left = ticks; left > 0 && reader.hasLease(); left -= 1) {
     nemesis.act("tick", reader.id);
     if (!reader.hasLease()) reader.deliverRenewals();
   }
 }
 
-function disturb(nemesis: Nemesis, reader: LeaseReader): void {
+function disturb(nemesis: ModelNemesis, reader: LeaseReader): void {
   const kind = nemesis.random.pick(disturbances);
   const targets = pickTargets(nemesis, reader, kind);
   const repetitions = 1 + nemesis.random.drawInteger(maxRepetitions);
@@ -69,7 +69,7 @@ function disturb(nemesis: Nemesis, reader: LeaseReader): void {
 }
 
 function pickTargets(
-  { random, rules }: Nemesis,
+  { random, rules }: ModelNemesis,
   reader: LeaseReader,
   kind: Disturbance,
 ): readonly NodeId[] {

@@ -6,7 +6,7 @@
  */
 
 import { rarely, usually } from "#checker/methods/random.ts";
-import type { Nemesis } from "#checker/methods/sampling/nemesis/nemesis.ts";
+import type { ModelNemesis } from "#checker/methods/sampling/nemesis/nemesis.ts";
 import { isWithin, type MessageFilter } from "#checker/methods/sampling/nemesis/network.ts";
 import { getMaxMessageDelayTicks } from "#model/cluster/config.ts";
 import type { NodeId } from "#model/raft/ids.ts";
@@ -24,7 +24,7 @@ export class LeaseReader {
   readonly peers: readonly NodeId[];
 
   constructor(
-    private readonly nemesis: Nemesis,
+    private readonly nemesis: ModelNemesis,
     private readonly detector: LeaseDetector,
     { id, term }: NodeState,
   ) {
@@ -89,7 +89,7 @@ export class LeaseReader {
  *
  * The execution must be timed.
  */
-export function releaseMessages({ network, execution }: Nemesis, passes: MessageFilter): void {
+export function releaseMessages({ network, execution }: ModelNemesis, passes: MessageFilter): void {
   const clocks = execution.clocks!;
   network.delayPending();
   network.takeDelayed((message) => clocks.isOverdue(message));

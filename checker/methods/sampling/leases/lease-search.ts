@@ -15,8 +15,8 @@ import { minBy } from "es-toolkit";
 import { rarely } from "#checker/methods/random.ts";
 import type { ExecutionSource } from "#checker/methods/sampling/execution-source.ts";
 import { listSupporters } from "#checker/methods/sampling/nemesis/groups.ts";
-import { takeMove, takeMoves } from "#checker/methods/sampling/nemesis/moves.ts";
-import { Nemesis, type Observer } from "#checker/methods/sampling/nemesis/nemesis.ts";
+import { takeMove, takeModelMoves } from "#checker/methods/sampling/nemesis/moves.ts";
+import { ModelNemesis, type Observer } from "#checker/methods/sampling/nemesis/nemesis.ts";
 import type { NodeId } from "#model/raft/ids.ts";
 import { membershipOf } from "#model/raft/membership.ts";
 import type { NodeState } from "#model/raft/node.ts";
@@ -38,7 +38,7 @@ const weightWithoutLease = 4;
 /** Some states of one situation. Each of them has a reader. */
 interface SavedSituation {
   readonly name: string;
-  readonly states: Nemesis[];
+  readonly states: ModelNemesis[];
   /** The weighted number of actions that were taken from them. */
   cost: number;
 }
@@ -55,7 +55,7 @@ export class LeaseSearch {
     this.#detector = new LeaseDetector(source.request.steps.unchecked);
   }
 
-  runExecution(): Nemesis {
+  runExecution(): ModelNemesis {
     this.#executions += 1;
     if (this.#executions % executionsPerRound === 0) this.#saved.clear();
     const beginsAnew = this.#saved.size === 0 || this.source.random.happens(rarely);
@@ -63,15 +63,19 @@ export class LeaseSearch {
   }
 
   /** A few of the usual moves supply the elections and memberships from which attacks begin. */
-  #beginAnew(): Nemesis {
-    const nemesis = new Nemesis(this.source.runners.pick(), this.source.random, this.#readOrSave);
+  #beginAnew(): ModelNemesis {
+    const nemesis = new ModelNemesis(
+      this.source.runners.pick(),
+      this.source.random,
+      this.#readOrSave,
+    );
     nemesis.upgradeSome();
-    takeMoves(nemesis, 1 + this.source.random.drawInteger(4));
+    takeModelMoves(nemesis, 1 + this.source.random.drawInteger(4));
     return nemesis;
   }
 
   /** Continues a state of the less explored of two situations, usually with an attack. */
-  #resume(): Nemesis {
+  #resume(): ModelNemesis {
     const { random } = this.source;
     const all = [...this.#saved.values()];
     const situation = minBy([random.pick(all), random.pick(all)], ({ cost }) => cost);
@@ -109,7 +113,7 @@ export class LeaseSearch {
     if (situation !== previous) this.#save(nemesis, situation);
   };
 
-  #save(nemesis: Nemesis, name: string): void {
+  #save(nemesis: ModelNemesis, name: string): void {
     const { length } = nemesis.execution;
     if (length > maxActions) return;
     const situation = this.#saved.get(name) ?? { name, states: [], cost: 0 };
@@ -124,7 +128,7 @@ export class LeaseSearch {
 }
 
 /** Reads twice. A read that is pending may have begun before the commit, so it has to end first. */
-function read(nemesis: Nemesis, contact: NodeId, reader: NodeId): void {
+function read(nemesis: ModelNemesis, contact: NodeId, reader: NodeId): void {
   nemesis.network.delayPending();
   for (let left = 2; left > 0 && !nemesis.execution.violated; left -= 1) {
     nemesis.act("read", contact);
@@ -133,7 +137,7 @@ function read(nemesis: Nemesis, contact: NodeId, reader: NodeId): void {
 }
 
 /** Says how close the others are to replacing the reader. With more situations, each gets too few tries. */
-function describeSituation(nemesis: Nemesis, reader: NodeState, lease: Lease | null): string {
+function describeSituation(nemesis: ModelNemesis, reader: NodeState, lease: Lease | null): string {
   const { rules, execution } = nemesis;
   const hasLease = lease !== null;
   const others = execution.nodes.filter(({ id }) => id !== reader.id && id !== lease?.contact);

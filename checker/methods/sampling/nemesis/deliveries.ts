@@ -9,7 +9,7 @@
 import { rarely, sometimes, usually } from "#checker/methods/random.ts";
 import type { NodeId } from "#model/raft/ids.ts";
 import { isMessageType, type Message, type MessageType } from "#model/raft/message.ts";
-import { maxDeliveries, type Nemesis } from "./nemesis.ts";
+import { maxDeliveries, type ModelNemesis } from "./nemesis.ts";
 import { isRare, isVote, isWithin, type MessageFilter } from "./network.ts";
 import { interrupt } from "./requests.ts";
 
@@ -30,7 +30,7 @@ const promptAnswerTypes: readonly MessageType[] = [
 const shortMove = 8;
 
 /** Lets the members of a group exchange the pending messages, with faults. All others are delayed. */
-export function spread(nemesis: Nemesis, group: readonly NodeId[]): void {
+export function exchangeWithFaults(nemesis: ModelNemesis, group: readonly NodeId[]): void {
   const { random, profile, network } = nemesis;
   let deliveriesLeft = maxDeliveries;
   let blockedType: MessageType | null = null;
@@ -55,7 +55,7 @@ export function spread(nemesis: Nemesis, group: readonly NodeId[]): void {
 }
 
 /** Delivers a message. Just before and after that, its receiver may meet each fault of the profile. */
-export function deliverWithFaults(nemesis: Nemesis, message: Message): void {
+export function deliverWithFaults(nemesis: ModelNemesis, message: Message): void {
   const { random, profile } = nemesis;
   const receiver = message.to;
   moveOnBeforeAnswer(nemesis, message);
@@ -79,7 +79,7 @@ export function deliverWithFaults(nemesis: Nemesis, message: Message): void {
  * May let the member that awaits an answer give up just before that arrives. For example, a candidate times out
  * while its last vote is in flight, and gets it in its next round, or even after it has won that one.
  */
-export function moveOnBeforeAnswer(nemesis: Nemesis, { type, to }: Message): void {
+export function moveOnBeforeAnswer(nemesis: ModelNemesis, { type, to }: Message): void {
   const { random, profile, rules } = nemesis;
   // Any of a module's own types may be an answer.
   const isAwaited = promptAnswerTypes.includes(type) || !isMessageType(type);
@@ -93,7 +93,7 @@ export function moveOnBeforeAnswer(nemesis: Nemesis, { type, to }: Message): voi
 }
 
 /** Delivers a message that was sent on the same link in an earlier term, if there is one. */
-function deliverStaleMessage(nemesis: Nemesis, { from, to, term }: Message): void {
+function deliverStaleMessage(nemesis: ModelNemesis, { from, to, term }: Message): void {
   const { random, network } = nemesis;
   const earlier = random
     .pick([network.delayed, network.delivered])
@@ -102,19 +102,19 @@ function deliverStaleMessage(nemesis: Nemesis, { from, to, term }: Message): voi
 }
 
 /** Gives a member some old messages: usually delayed ones, and otherwise duplicates. */
-export function deliverLate(nemesis: Nemesis, member: NodeId): void {
+export function deliverLate(nemesis: ModelNemesis, member: NodeId): void {
   if (nemesis.random.happens(rarely)) deliverDuplicates(nemesis, member);
   else deliverDelayed(nemesis, member);
 }
 
-function deliverDuplicates(nemesis: Nemesis, member: NodeId): void {
+function deliverDuplicates(nemesis: ModelNemesis, member: NodeId): void {
   const { term } = nemesis.node(member);
   const received = nemesis.network.delivered.filter((old) => old.to === member && old.term <= term);
   for (const message of received) if (nemesis.random.happens(sometimes)) nemesis.deliver(message);
 }
 
 /** Delivers one delayed message, or all that have something in common. */
-function deliverDelayed(nemesis: Nemesis, member: NodeId): void {
+function deliverDelayed(nemesis: ModelNemesis, member: NodeId): void {
   const { random, network } = nemesis;
   const delayed = network.delayed.filter(({ to }) => to === member);
   if (delayed.length === 0) return;

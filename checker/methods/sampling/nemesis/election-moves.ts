@@ -11,9 +11,14 @@ import { difference } from "es-toolkit";
 import { rarely, sometimes, usually } from "#checker/methods/random.ts";
 import { noNode, type NodeId } from "#model/raft/ids.ts";
 import type { NodeState } from "#model/raft/node.ts";
-import { deliverLate, deliverWithFaults, moveOnBeforeAnswer, spread } from "./deliveries.ts";
+import {
+  deliverLate,
+  deliverWithFaults,
+  moveOnBeforeAnswer,
+  exchangeWithFaults,
+} from "./deliveries.ts";
 import { isAsUpToDate, listSupporters, pickGroup, pickQuorum } from "./groups.ts";
-import { maxDeliveries, type Nemesis } from "./nemesis.ts";
+import { maxDeliveries, type ModelNemesis } from "./nemesis.ts";
 import { isVote, isWithin, type MessageFilter } from "./network.ts";
 import { interrupt, request } from "./requests.ts";
 
@@ -21,7 +26,7 @@ import { interrupt, request } from "./requests.ts";
 const maxCampaigns = 3;
 
 /** The move "elect": some member becomes leader, and its first messages reach some of the others. */
-export function electSomeone(nemesis: Nemesis): void {
+export function electSomeone(nemesis: ModelNemesis): void {
   const { random, rules, runner } = nemesis;
   const candidate = pickCandidate(nemesis);
   const { id } = candidate;
@@ -38,11 +43,11 @@ export function electSomeone(nemesis: Nemesis): void {
   if (countsChangesAtOnce && random.happens(sometimes)) request(nemesis, "change", id);
 
   if (random.happens(usually))
-    spread(nemesis, random.happens(sometimes) ? voters : pickGroup(nemesis, id));
+    exchangeWithFaults(nemesis, random.happens(sometimes) ? voters : pickGroup(nemesis, id));
 }
 
 /** Prefers a member that can win although it lacks entries, because it will overwrite those. */
-function pickCandidate(nemesis: Nemesis): NodeState {
+function pickCandidate(nemesis: ModelNemesis): NodeState {
   const { random } = nemesis;
   const { nodes } = nemesis.execution;
   const eligible = nodes.filter((node) => node.role !== "leader" && listSupporters(nemesis, node));
@@ -54,7 +59,7 @@ function pickCandidate(nemesis: Nemesis): NodeState {
 }
 
 /** Picks a bare quorum. Some have voters that should refuse, in case the variant lets them agree. */
-function pickVoters(nemesis: Nemesis, candidate: NodeState): NodeId[] {
+function pickVoters(nemesis: ModelNemesis, candidate: NodeState): NodeId[] {
   const supporters = nemesis.random.happens(usually) ? listSupporters(nemesis, candidate) : null;
   const allowed = supporters ?? nemesis.rules.members;
   const voters = pickQuorum(nemesis, candidate.id, allowed);
@@ -67,7 +72,7 @@ function pickVoters(nemesis: Nemesis, candidate: NodeState): NodeId[] {
  * Lets a new leader hand over to the only member that has its first entry. A transfer is the one way
  * around etcd's lease, which otherwise hides what a leader does with a request for its vote.
  */
-function handOver(nemesis: Nemesis, leader: NodeId): void {
+function handOver(nemesis: ModelNemesis, leader: NodeId): void {
   const to = nemesis.random.pick(difference(nemesis.rules.members, [leader]));
   const passes: MessageFilter = (message) =>
     isWithin([leader, to], message) && (message.from === leader || message.type !== "MsgApp");
@@ -81,7 +86,7 @@ function handOver(nemesis: Nemesis, leader: NodeId): void {
  * Delays a transfer until the leader gives it up, and commits a write without the target. The client then asks again,
  * and the target gets the first request. So it campaigns with the leader's consent, although it lacks an entry.
  */
-function retryTransfer(nemesis: Nemesis, leader: NodeId, to: NodeId): void {
+function retryTransfer(nemesis: ModelNemesis, leader: NodeId, to: NodeId): void {
   const { network, rules } = nemesis;
   const late = network.pending.filter((message) => message.to === to);
   const quorum = pickQuorum(nemesis, leader, difference(rules.members, [to]), "commit");
@@ -101,7 +106,7 @@ function retryTransfer(nemesis: Nemesis, leader: NodeId, to: NodeId): void {
 }
 
 /** The move "contest": up to three members campaign at once, and their votes arrive in any order. */
-export function contestElection(nemesis: Nemesis): void {
+export function contestElection(nemesis: ModelNemesis): void {
   const { random, network } = nemesis;
   const { members } = nemesis.rules;
   for (const id of members) if (random.happens(usually)) expireLease(nemesis, id);
@@ -119,7 +124,7 @@ export function contestElection(nemesis: Nemesis): void {
 }
 
 /** Lets the others elect a leader and commit its entry, while all messages to a member are delayed. */
-export function commitWithout(nemesis: Nemesis, absent: NodeId): void {
+export function commitWithout(nemesis: ModelNemesis, absent: NodeId): void {
   const { random } = nemesis;
   if (random.happens(sometimes)) nemesis.flush(({ to }) => to !== absent);
 
@@ -139,7 +144,7 @@ export function commitWithout(nemesis: Nemesis, absent: NodeId): void {
  * @returns Whether it has become leader.
  */
 export function elect(
-  nemesis: Nemesis,
+  nemesis: ModelNemesis,
   candidate: NodeId,
   voters: readonly NodeId[],
   preVoters = voters,
@@ -163,7 +168,7 @@ export function elect(
 
 /** Delivers the messages of an election until the candidate has won, and delays all others. */
 function exchangeVotes(
-  nemesis: Nemesis,
+  nemesis: ModelNemesis,
   candidate: NodeId,
   voters: readonly NodeId[],
   preVoters: readonly NodeId[],
@@ -187,7 +192,7 @@ function exchangeVotes(
  * Lets time pass at a member until it would answer a vote request. A leader may need two election
  * timeouts, because only its second quorum check finds that nobody has answered.
  */
-function expireLease(nemesis: Nemesis, member: NodeId): void {
+function expireLease(nemesis: ModelNemesis, member: NodeId): void {
   const { electionTick, checkQuorum } = nemesis.rules;
   if (!checkQuorum) return;
   for (let left = 2 * electionTick; left > 0; left -= 1) {
@@ -197,4 +202,4 @@ function expireLease(nemesis: Nemesis, member: NodeId): void {
   }
 }
 
-const isLeader = (nemesis: Nemesis, id: NodeId): boolean => nemesis.node(id).role === "leader";
+const isLeader = (nemesis: ModelNemesis, id: NodeId): boolean => nemesis.node(id).role === "leader";

@@ -14,10 +14,10 @@ import { isPromotable, membershipOf, votersOf } from "#model/raft/membership.ts"
 import type { NodeState, RaftLog } from "#model/raft/node.ts";
 import { hasQuorumTo, quorumSizeOf } from "#model/raft/quorum.ts";
 import type { QuorumPurpose } from "#model/raft/rules.ts";
-import type { Nemesis } from "./nemesis.ts";
+import type { ModelNemesis } from "./nemesis.ts";
 
 /** Picks the members that a move from `member` reaches. */
-export function pickGroup(nemesis: Nemesis, member: NodeId): readonly NodeId[] {
+export function pickGroup(nemesis: ModelNemesis, member: NodeId): readonly NodeId[] {
   const { random, rules, profile } = nemesis;
   const { members } = rules;
   if (random.happens(profile.connected)) return members;
@@ -33,7 +33,7 @@ export function pickGroup(nemesis: Nemesis, member: NodeId): readonly NodeId[] {
 
 /** Returns `member`, and then just enough of the `allowed` voters for a quorum, or all if they are too few. */
 export function pickQuorum(
-  nemesis: Nemesis,
+  nemesis: ModelNemesis,
   member: NodeId,
   allowed: readonly NodeId[],
   purpose: QuorumPurpose = "elect",
@@ -57,7 +57,7 @@ export function pickQuorum(
  *
  * @returns Undefined if it wants a leader, and there is none.
  */
-export function pickMember(nemesis: Nemesis, leaderPercent: number): NodeId | undefined {
+export function pickMember(nemesis: ModelNemesis, leaderPercent: number): NodeId | undefined {
   const { random } = nemesis;
   if (!random.happens(leaderPercent)) return random.pick(nemesis.rules.members);
   const leaders = nemesis.execution.nodes.filter(({ role }) => role === "leader");
@@ -72,7 +72,7 @@ export function pickMember(nemesis: Nemesis, leaderPercent: number): NodeId | un
  * @returns Null if they could not elect it.
  */
 export function listSupporters(
-  { execution, runner, rules }: Nemesis,
+  { execution, runner, rules }: ModelNemesis,
   node: NodeState,
   available = execution.nodes,
 ): NodeId[] | null {

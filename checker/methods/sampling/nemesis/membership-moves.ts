@@ -16,17 +16,17 @@ import { lastIndex } from "#model/raft/log.ts";
 import { applyConfChange, membershipOf, votersOf } from "#model/raft/membership.ts";
 import type { ConfChange } from "#model/raft/node.ts";
 import { hasQuorum, quorumSize } from "#model/raft/quorum.ts";
-import { spread } from "./deliveries.ts";
+import { exchangeWithFaults } from "./deliveries.ts";
 import { elect } from "./election-moves.ts";
 import { pickGroup, pickQuorum } from "./groups.ts";
-import type { Nemesis } from "./nemesis.ts";
+import type { ModelNemesis } from "./nemesis.ts";
 import { isWithin, type MessageFilter } from "./network.ts";
 
 /**
  * The move "leaveBehind": a leader makes up to three changes that one voter, the *laggard*, misses. The
  * laggard may then try to take over, with its outdated membership.
  */
-export function leaveBehind(nemesis: Nemesis, leader: NodeId): void {
+export function leaveBehind(nemesis: ModelNemesis, leader: NodeId): void {
   const node = nemesis.node(leader);
   const followers = votersOf(node, nemesis.rules).filter((id) => id !== leader);
   if (node.role !== "leader" || followers.length === 0) return;
@@ -41,7 +41,7 @@ export function leaveBehind(nemesis: Nemesis, leader: NodeId): void {
  * The laggard does not get the changes, does not see them committed, or does not apply them. A bug like
  * raft-rs#221 needs the last of these, two changes and a transfer.
  */
-function leaveUninformed(nemesis: Nemesis, leader: NodeId, laggard: NodeId): void {
+function leaveUninformed(nemesis: ModelNemesis, leader: NodeId, laggard: NodeId): void {
   const { random, rules, draw } = nemesis;
   const misses = random.pick(["entries", "commit", "application", "application"] as const);
   const endBefore = lastIndex(nemesis.node(leader).log);
@@ -57,14 +57,14 @@ function leaveUninformed(nemesis: Nemesis, leader: NodeId, laggard: NodeId): voi
   if (transfers) nemesis.apply({ kind: "transfer", member: leader, draw, to: laggard });
   else if (random.happens(sometimes))
     elect(nemesis, laggard, pickQuorum(nemesis, laggard, rules.members));
-  spread(nemesis, [leader, ...pickGroup(nemesis, laggard)]);
+  exchangeWithFaults(nemesis, [leader, ...pickGroup(nemesis, laggard)]);
 }
 
 /**
  * The laggard loses power in each step in which it catches up, and then campaigns from what its disk has
  * kept. The leader tries to commit a write with the members that were not asked for their votes.
  */
-function leaveWithTornWrites(nemesis: Nemesis, leader: NodeId, laggard: NodeId): void {
+function leaveWithTornWrites(nemesis: ModelNemesis, leader: NodeId, laggard: NodeId): void {
   const { members } = nemesis.rules;
   // A leader sends each entry by itself only to a member that has caught up.
   nemesis.act("timeout", leader);
@@ -86,7 +86,7 @@ function leaveWithTornWrites(nemesis: Nemesis, leader: NodeId, laggard: NodeId):
 
 /** Adds or removes one to three voters, but never the laggard. Only the messages that pass arrive. */
 function changeOtherVoters(
-  nemesis: Nemesis,
+  nemesis: ModelNemesis,
   leader: NodeId,
   laggard: NodeId,
   passes: MessageFilter,
@@ -109,7 +109,7 @@ function changeOtherVoters(
  * is committed. They and the other members then each try to elect a leader and commit. That is safe only
  * because the new voters also need a majority of the old ones (Raft §6).
  */
-export function divideJoint(nemesis: Nemesis, leader: NodeId): void {
+export function divideJoint(nemesis: ModelNemesis, leader: NodeId): void {
   const { random, rules, draw } = nemesis;
   const division = pickDivision(nemesis, leader);
   if (division === null) return;
@@ -124,7 +124,7 @@ export function divideJoint(nemesis: Nemesis, leader: NodeId): void {
 }
 
 /** Picks a joint change, and who learns of its commit: all new voters, or a bare majority of them. */
-function pickDivision(nemesis: Nemesis, leader: NodeId) {
+function pickDivision(nemesis: ModelNemesis, leader: NodeId) {
   const { random, rules } = nemesis;
   const node = nemesis.node(leader);
   const changes = listArbitraryChanges(node, rules).filter(({ kind }) => kind === "enterJoint");
@@ -151,7 +151,7 @@ function pickDivision(nemesis: Nemesis, leader: NodeId) {
 }
 
 /** Lets one side of a division commit an entry, under the old leader or a new one. */
-function tryToCommitWithin(nemesis: Nemesis, side: readonly NodeId[], leader: NodeId): void {
+function tryToCommitWithin(nemesis: ModelNemesis, side: readonly NodeId[], leader: NodeId): void {
   const { random, rules } = nemesis;
   const member = side.includes(leader) && random.happens(sometimes) ? leader : random.pick(side);
   if (member === leader && random.happens(sometimes)) {

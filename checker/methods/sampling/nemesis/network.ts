@@ -21,7 +21,7 @@ export type MessageFilter = (message: Message) => boolean;
 const maxRemembered = 64;
 
 /** Each queue has its oldest message first. */
-export class Network {
+export class ModelNetwork {
   #pending: Message[] = [];
   #delayed: Message[] = [];
   #delivered: Message[] = [];
@@ -38,8 +38,8 @@ export class Network {
     return this.#delivered;
   }
 
-  copy(): Network {
-    const copy = new Network();
+  copy(): ModelNetwork {
+    const copy = new ModelNetwork();
     copy.#pending = this.#pending.slice();
     copy.#delayed = this.#delayed.slice();
     copy.#delivered = this.#delivered.slice();

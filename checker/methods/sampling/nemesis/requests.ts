@@ -11,13 +11,13 @@ import { listArbitraryChanges } from "#model/cluster/requests/membership-changes
 import { listOwnInputs } from "#model/cluster/requests/own-inputs.ts";
 import type { NodeId } from "#model/raft/ids.ts";
 import { assertNever, type ConfChange } from "#model/raft/node.ts";
-import type { Nemesis } from "./nemesis.ts";
+import type { ModelNemesis } from "./nemesis.ts";
 import { isRequestMove, type RequestMove } from "./profile.ts";
 
 /** The most writes that arrive at once. */
 const maxBurst = 6;
 
-export function request(nemesis: Nemesis, kind: RequestMove, member: NodeId): void {
+export function request(nemesis: ModelNemesis, kind: RequestMove, member: NodeId): void {
   const { random, rules, draw } = nemesis;
   const node = nemesis.node(member);
   switch (kind) {
@@ -70,7 +70,7 @@ export function request(nemesis: Nemesis, kind: RequestMove, member: NodeId): vo
 }
 
 /** Draws a move from the profile. If that begins with a request, the member gets it. */
-export function interrupt(nemesis: Nemesis, member: NodeId): void {
+export function interrupt(nemesis: ModelNemesis, member: NodeId): void {
   const move = nemesis.random.pick(nemesis.profile.moves);
   if (isRequestMove(move)) request(nemesis, move, member);
 }
@@ -82,13 +82,13 @@ export function pickChange(changes: readonly ConfChange[], random: Random): Conf
   return random.pick<ConfChange>(isJoint ? joint : single);
 }
 
-function repeatUpTo(most: number, nemesis: Nemesis, kind: "tick" | "propose", member: NodeId) {
+function repeatUpTo(most: number, nemesis: ModelNemesis, kind: "tick" | "propose", member: NodeId) {
   for (let left = 1 + nemesis.random.drawInteger(most); left > 0; left -= 1)
     nemesis.act(kind, member);
 }
 
 /** Tells a leader how some of its snapshots have fared. Until then, it sends those peers no entries. */
-function reportSomeSnapshots(nemesis: Nemesis, member: NodeId): void {
+function reportSomeSnapshots(nemesis: ModelNemesis, member: NodeId): void {
   const { random, draw } = nemesis;
   for (const { id: to, state } of nemesis.node(member).progress) {
     if (state !== "snapshot" || !random.happens(sometimes)) continue;

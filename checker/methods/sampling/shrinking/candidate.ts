@@ -16,7 +16,7 @@ import { lastIndex, lastTerm } from "#model/raft/log.ts";
 import type { Message } from "#model/raft/message.ts";
 
 /** An execution that shows a bug. */
-export interface Failure {
+export interface FailingExecution {
   readonly runner: ScheduleRunner;
   readonly execution: ScheduleState;
   /** The members that crash at its end. */
@@ -32,7 +32,7 @@ export interface ExecutedAction {
 }
 
 /** A failure to try. Its steps still have the results of the run from which it was derived. */
-export interface Candidate extends Omit<Failure, "execution"> {
+export interface Candidate extends Omit<FailingExecution, "execution"> {
   readonly steps: readonly ExecutedAction[];
 }
 
@@ -45,7 +45,7 @@ export interface Candidate extends Omit<Failure, "execution"> {
 export type AppendChoice = "fromSource" | "fitting";
 
 /** Returns the steps of a failure, each with its source. */
-export function listSteps({ runner, execution }: Failure): ExecutedAction[] {
+export function listSteps({ runner, execution }: FailingExecution): ExecutedAction[] {
   const steps: ExecutedAction[] = [];
   for (const action of execution.schedule) appendStep(steps, runner, action);
   return steps;
@@ -60,7 +60,7 @@ export function runCandidate(
   { runner, down, steps: planned }: Candidate,
   known: Candidate,
   appends: AppendChoice,
-): Failure & Candidate {
+): FailingExecution & Candidate {
   const steps =
     runner === known.runner ? takeWhile(planned, (step, i) => step === known.steps[i]) : [];
 

@@ -18,10 +18,10 @@ import {
   runCandidate,
   type AppendChoice,
   type Candidate,
-  type Failure,
+  type FailingExecution,
   type ExecutedAction,
 } from "./candidate.ts";
-import { listSimplifications, type Change } from "./simplifications.ts";
+import { listSimplifications, type CandidateChange } from "./simplifications.ts";
 
 /** A schedule with more actions is first cut in blocks, of which the smallest has `minCoarseBlock`. */
 const maxShortLength = 600;
@@ -38,11 +38,11 @@ const lastResortBlocks = [2, 3, 4, 6];
  * variant allows.
  */
 export async function shrinkFailure(
-  original: Failure,
+  original: FailingExecution,
   options: SamplingOptions,
-  stillFails: (candidate: Failure) => boolean,
+  stillFails: (candidate: FailingExecution) => boolean,
   limits: Limits,
-): Promise<Failure> {
+): Promise<FailingExecution> {
   const { scenario } = options.setup;
   const { sizes = [scenario.members], electionTicks } = options;
   const electionTick = Math.min(...electionTicks);
@@ -58,12 +58,12 @@ export async function shrinkFailure(
 }
 
 class Shrinker {
-  best: Failure & Candidate;
+  best: FailingExecution & Candidate;
 
   constructor(
-    original: Failure,
+    original: FailingExecution,
     readonly simplest: Scenario,
-    readonly stillFails: (candidate: Failure) => boolean,
+    readonly stillFails: (candidate: FailingExecution) => boolean,
     readonly limits: Limits,
   ) {
     const { runner, execution, down } = original;
@@ -74,7 +74,7 @@ class Shrinker {
   async run(): Promise<void> {
     await this.#cutCoarsely();
 
-    let before: Failure;
+    let before: FailingExecution;
     do {
       before = this.best;
       // This comes first, while spare actions can still make up for what it changes.
@@ -141,7 +141,7 @@ class Shrinker {
   }
 
   /** Runs the best failure with a change. If that still fails, it becomes the best, and this returns true. */
-  #attempt(change: Change, appends: AppendChoice = "fromSource"): boolean {
+  #attempt(change: CandidateChange, appends: AppendChoice = "fromSource"): boolean {
     if (this.limits.isReached()) return false;
     if (change.runner && !isStartAllowed(change.runner.start.setup)) return false;
     try {

@@ -18,7 +18,7 @@ import { isJsonEqual } from "#traces/util/json-diff.ts";
 import type { Candidate } from "./candidate.ts";
 
 /** The parts of a candidate that a proposal replaces. */
-export type Change = Partial<Candidate>;
+export type CandidateChange = Partial<Candidate>;
 
 /**
  * Lists changes that each make a candidate strictly simpler, so that applying them comes to an end.
@@ -26,7 +26,10 @@ export type Change = Partial<Candidate>;
  * @param simplest - What shrinking aims for, and must not go below. It has the plain settings, and the
  *   fewest members and the shortest election timeout that the user allows.
  */
-export const listSimplifications = (candidate: Candidate, simplest: Scenario): Change[] => [
+export const listSimplifications = (
+  candidate: Candidate,
+  simplest: Scenario,
+): CandidateChange[] => [
   ...listSmallerClusters(candidate, simplest.members),
   ...listSimplerStarts(candidate, simplest),
   ...listShorterTimeouts(candidate, simplest.electionTick),
@@ -45,7 +48,7 @@ function withStart(
 // Fewer members
 
 /** Removes each member, and each pair. Removing two of five also lowers the quorum, which one does not. */
-function listSmallerClusters(candidate: Candidate, minMembers: number): Change[] {
+function listSmallerClusters(candidate: Candidate, minMembers: number): CandidateChange[] {
   const { members } = candidate.runner.rules;
   const { voters = members } = candidate.runner.start.setup.scenario;
   return members
@@ -87,7 +90,7 @@ const involves = (action: ScheduleAction, id: NodeId): boolean =>
 
 // Plainer settings and smaller numbers
 
-function listSimplerStarts({ runner }: Candidate, plain: Scenario): Change[] {
+function listSimplerStarts({ runner }: Candidate, plain: Scenario): CandidateChange[] {
   const { setup } = runner.start;
   return [
     ...listPlainerSettings(setup.scenario, plain),
@@ -167,10 +170,10 @@ function listSmallerIndexes(scenario: Scenario): Scenario[] {
 // Shorter timeouts
 
 /** Lowers the election timeout, or replaces the random timeouts by the shortest ones. */
-function listShorterTimeouts(candidate: Candidate, minElectionTick: number): Change[] {
+function listShorterTimeouts(candidate: Candidate, minElectionTick: number): CandidateChange[] {
   const { runner, steps } = candidate;
   const { setup, draw } = runner.start;
-  const changes: Change[] = [];
+  const changes: CandidateChange[] = [];
   if (setup.scenario.electionTick > minElectionTick)
     changes.push(withElectionTick(candidate, minElectionTick));
   if (draw > 0) changes.push({ runner: withStart(runner, setup.scenario, 0) });
@@ -182,7 +185,7 @@ function listShorterTimeouts(candidate: Candidate, minElectionTick: number): Cha
 }
 
 /** Also shortens each run of ticks. One that lets a lease expire would now last for several timeouts. */
-function withElectionTick({ runner, steps }: Candidate, electionTick: number): Change {
+function withElectionTick({ runner, steps }: Candidate, electionTick: number): CandidateChange {
   const isTickOf = (member: NodeId, i: number): boolean =>
     steps[i]?.action.kind === "tick" && steps[i].action.member === member;
   const kept = steps.filter(
@@ -194,7 +197,7 @@ function withElectionTick({ runner, steps }: Candidate, electionTick: number): C
 
 // Simpler requests
 
-const listSimplerRequests = ({ steps }: Candidate): Change[] =>
+const listSimplerRequests = ({ steps }: Candidate): CandidateChange[] =>
   steps.flatMap((step, i) =>
     simplifyRequest(step.action).map((action) => ({ steps: steps.with(i, { ...step, action }) })),
   );

@@ -14,7 +14,7 @@ import {
   nameJob,
   pollMs,
   type Connection,
-  type Job,
+  type QueueJob,
 } from "#checker/check/executors/queue-connection.ts";
 import * as reading from "#checker/check/executors/queue-results.ts";
 import { serveQueue } from "#checker/check/executors/queue-worker.ts";
@@ -58,7 +58,7 @@ test.for([
 describe("a command", () => {
   /** @param served - The queues that have a worker. */
   function openQueue(stop: StopConditions = {}, served = ["built-in"]) {
-    const jobs = new Map<string, Partial<Job>>();
+    const jobs = new Map<string, Partial<QueueJob>>();
     const added: object[] = [];
     const getJob = vi.fn(async (id: string) => jobs.get(id));
     class Queue extends EventEmitter {
@@ -95,7 +95,7 @@ describe("a command", () => {
       await elapse(0);
     }
     /** Changes the job as a worker would, and lets the command see that. */
-    async function update(job: Partial<Job>) {
+    async function update(job: Partial<QueueJob>) {
       jobs.set(jobId, job);
       await elapse(pollMs);
     }
@@ -154,7 +154,7 @@ describe("a command", () => {
 
   const late = [safe, buildResult("LogMatching", "unknown", afterLimit("time"))];
 
-  test.for<[string, Partial<Job>]>([
+  test.for<[string, Partial<QueueJob>]>([
     ["failed", failed],
     ["was abandoned", finished(abandoned)],
     ["lacks a result", finished([safe])],
@@ -173,7 +173,7 @@ describe("a command", () => {
     expect(answer).toEqual(late);
   });
 
-  test.for<[string, Partial<Job>]>([
+  test.for<[string, Partial<QueueJob>]>([
     ["killed", { stalledCounter: 1 }],
     ["shut down", finished(abandoned)],
   ])("waits on if its worker is %s, and says so once", async ([, job]) => {
@@ -187,7 +187,7 @@ describe("a command", () => {
     ]);
   });
 
-  test.for<[string, Partial<Job>]>([
+  test.for<[string, Partial<QueueJob>]>([
     ["its worker failed (a bug).", failed],
     ["Redis has an invalid result: LogMatching is missing", finished([safe])],
   ])("keeps an early counterexample, and reports that %s", async ([problem, job]) => {

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 
-import type { CheckOptions } from "#checker/check/check-options.ts";
+import type { QuestionOptions } from "#checker/check/check-options.ts";
 import { stateAnswer, stateComparison, stateHeadline } from "#checker/check/report/answer.ts";
 import type { Result } from "#checker/check/result.ts";
 import {
@@ -25,7 +25,7 @@ import {
   undecided,
 } from "./rows.ts";
 
-test.for<[string, Result[], CheckOptions?]>([
+test.for<[string, Result[], QuestionOptions?]>([
   ["mine: no violation found.", [safe, sampled]],
   ["mine with members=5: no violation found.", [safe, sampled], { members: 5 }],
   ["mine: no violation found in a quick check.", [safe, sampled], { quick: true }],

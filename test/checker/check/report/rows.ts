@@ -3,7 +3,7 @@
 import type { Decision } from "#checker/answer/decide-verdict.ts";
 import type { Verdict } from "#checker/answer/result.ts";
 import type { Bounds } from "#checker/check/bounds.ts";
-import type { CheckOptions } from "#checker/check/check-options.ts";
+import type { QuestionOptions } from "#checker/check/check-options.ts";
 import { createQuestion } from "#checker/check/question.ts";
 import type { Result, Row } from "#checker/check/result.ts";
 import type { RecoveryTimeEstimate } from "#checker/core/findings/recovery-estimate.ts";
@@ -29,7 +29,7 @@ export const mine: RaftVariant = {
 export function buildRow(
   variant: string | RaftVariant,
   results: readonly Result[],
-  options: CheckOptions = {},
+  options: QuestionOptions = {},
 ): Row {
   const resolved = typeof variant === "string" ? resolveVariant(variant) : variant;
   return { question: createQuestion(resolved, options), results, besideBase: [] };

@@ -3,7 +3,7 @@
 import { expect, test, vi } from "vitest";
 
 import { resolveVariant } from "#checker/options/setup.ts";
-import { describeDifference, describeDifferences } from "#checker/check/report/differences.ts";
+import { contrastVariants, contrastRows } from "#checker/check/report/differences.ts";
 import { describeKnownBug, listKnownBugs } from "#checker/check/report/known-bugs.ts";
 import type { Result } from "#checker/check/result.ts";
 import type { Finding } from "#checker/core/findings/finding.ts";
@@ -30,7 +30,7 @@ test.for([
   ["etcd-3.5", "etcd-3.5", ""],
   ["etcd-3.4+prevote+no-check-quorum", "etcd-3.4+prevote", ""],
 ] as const)("the difference between %s and %s", ([first, second, expected]) => {
-  expect(describeDifferences([buildRow(first, []), buildRow(second, [])]).join()).toBe(expected);
+  expect(contrastRows([buildRow(first, []), buildRow(second, [])]).join()).toBe(expected);
 });
 
 test.for([
@@ -48,7 +48,7 @@ test.for([
   ],
 ] as const)("a change %s", ([expected, rules]) => {
   const base = resolveVariant("etcd-3.4");
-  expect(describeDifference({ ...mine, rules: { ...base.rules, ...rules } }, base)).toBe(
+  expect(contrastVariants({ ...mine, rules: { ...base.rules, ...rules } }, base)).toBe(
     `mine ${expected}.`,
   );
 });
@@ -57,24 +57,24 @@ test.for([
   ["etcd-3.1.4", "etcd-3.4", 12],
   ["etcd-3.4", "etcd-3.5", 5],
 ] as const)("--verbose lists the rules in which %s and %s differ", ([first, second, count]) => {
-  const [text] = describeDifferences([buildRow(first, []), buildRow(second, [])], true);
+  const [text] = contrastRows([buildRow(first, []), buildRow(second, [])], true);
   expect(text!.match(/\w=/g)).toHaveLength(count);
 });
 
 test("each release is related to the one before it", () => {
   const rows = ["3.5.30", "3.5.31", "3.5.32"].map((name) => buildRow(name, []));
-  expect(describeDifferences(rows)).toEqual([
+  expect(contrastRows(rows)).toEqual([
     "etcd-3.5.31 has the same rules as etcd-3.5.30.",
     "etcd-3.5.32 has the same rules as etcd-3.5.31.",
   ]);
 });
 
 test("the rows of one module have no difference", () => {
-  expect(describeDifferences([buildRow(mine, []), buildRow({ ...mine }, [])])).toEqual([]);
+  expect(contrastRows([buildRow(mine, []), buildRow({ ...mine }, [])])).toEqual([]);
 });
 
 test("a module is related to its base, whatever the other rows are", () => {
-  expect(describeDifferences([buildRow("etcd-3.6", []), buildRow(mine, [])])).toEqual([
+  expect(contrastRows([buildRow("etcd-3.6", []), buildRow(mine, [])])).toEqual([
     "mine is a module that extends etcd-3.4.",
   ]);
 });

@@ -6,7 +6,7 @@
 import { expect, test } from "vitest";
 
 import type { ModelConfig, ScenarioFile } from "#checker/api.ts";
-import type { CheckOptions } from "#checker/check/check-options.ts";
+import type { QuestionOptions } from "#checker/check/check-options.ts";
 import { formatBounds } from "#checker/check/bounds.ts";
 import { checkModel } from "#checker/core/check-model.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
@@ -31,7 +31,7 @@ const scenarioFile = (fields: Partial<ScenarioFile>): ScenarioFile => ({
 
 async function verdicts(
   config: Partial<ModelConfig>,
-  ...properties: NonNullable<CheckOptions["properties"]>
+  ...properties: NonNullable<QuestionOptions["properties"]>
 ): Promise<string> {
   const { results } = await check(
     { variant: "etcd-3.5", scenario: "rejoin", electionTick: 3, ...config },
@@ -63,13 +63,13 @@ test("the API rejects unknown keys and invalid values", async () => {
     [{ variant }, { maxStates: NaN }, /max-?states/i],
   ];
   for (const [config, options, expected] of cases) {
-    await expect(check(config as ModelConfig, options as CheckOptions)).rejects.toThrow(
+    await expect(check(config as ModelConfig, options as QuestionOptions)).rejects.toThrow(
       matchUsageError(expected),
     );
   }
 });
 
-test.for<[CheckOptions, RegExp]>([
+test.for<[QuestionOptions, RegExp]>([
   [{ restarts: 1 }, /restarts has no effect/],
   [{ heals: 1 }, /heals has no effect/],
   [{ pauseTicks: 2 }, /pauseTicks has no effect/],

@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 
 import type { VariantFile } from "#checker/api.ts";
-import type { CheckOptions } from "#checker/check/check-options.ts";
+import type { QuestionOptions } from "#checker/check/check-options.ts";
 import { stateAnswer } from "#checker/check/report/answer.ts";
 import { buildAskedSetup } from "#checker/check/suite/searches.ts";
 import type { Task } from "#checker/check/task.ts";
@@ -24,8 +24,11 @@ import { extendedTest, slowTest } from "#test/support/suite.ts";
 
 const paperRaft = join(repositoryRoot, "checker/examples/paper-raft.mjs");
 
-const runSearch = (variant: AnyVariant, search: string, options: CheckOptions = { quick: true }) =>
-  runPlan({ ...selectTasks(planFor(variant, options), search), assessesCoverage: false });
+const runSearch = (
+  variant: AnyVariant,
+  search: string,
+  options: QuestionOptions = { quick: true },
+) => runPlan({ ...selectTasks(planFor(variant, options), search), assessesCoverage: false });
 
 const listIds = (tasks: readonly Task[]) => tasks.map(({ search }) => search.id);
 
@@ -121,7 +124,7 @@ extendedTest("such a port gets a short lag for a property that the user names", 
   );
 });
 
-test.for<CheckOptions>([{ scenario: "rejoin" }, { maxStates: 100 }])(
+test.for<QuestionOptions>([{ scenario: "rejoin" }, { maxStates: 100 }])(
   "with %j, no short lag stands in for the long one",
   (options) => {
     const { tasks } = planFor(defineModule(), { properties: ["StepDowns"], ...options });
@@ -306,7 +309,7 @@ const declare = (rules: string, source = paperRaft) =>
     source,
   );
 
-slowTest.for<CheckOptions>([{ quick: true }, { scenario: "rejoin" }])(
+slowTest.for<QuestionOptions>([{ quick: true }, { scenario: "rejoin" }])(
   "with %j, a rule that a port's own code bypasses is refused",
   (options) => {
     const port = declare('{ timerReset: "etcd" }');

@@ -13,7 +13,7 @@ import { replay } from "#checker/library/traces.ts";
 import { buildModel } from "#checker/options/setup.ts";
 import { clusterStateKey } from "#model/cluster/cluster.ts";
 import { overrideSearchConfig } from "#model/cluster/config.ts";
-import { createCluster } from "#model/reductions/compose.ts";
+import { createReducedCluster } from "#model/reductions/compose.ts";
 import { canonicalizeState } from "#model/system/successors.ts";
 import { exploreWithTestDefaults } from "#test/checker/core/explore/search-helpers.ts";
 import { createScenario } from "#test/support/builders.ts";
@@ -42,7 +42,7 @@ slowTest(
   "its finite graph has every state of the exact search, far beyond the first large gap",
   async () => {
     const setup = buildModel(toVariant(ignored.variant), ignored);
-    const reduced = createCluster(setup);
+    const reduced = createReducedCluster(setup);
     const graph = await exploreWithTestDefaults(reduced, { properties: [] });
     expect(graph).toMatchObject({ frontier: 0, stopReason: null });
     expect(graph.boundHits["largeGap"] ?? 0).toBe(0);
@@ -52,7 +52,7 @@ slowTest(
 
     const searchConfig = overrideSearchConfig(setup.searchConfig, { termNormalization: false });
     const limits = { maxStates: 4 * graph.states };
-    const exact = await exploreWithTestDefaults(createCluster({ ...setup, searchConfig }), {
+    const exact = await exploreWithTestDefaults(createReducedCluster({ ...setup, searchConfig }), {
       properties: [],
       limits,
     });

@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 
 import { createCluster, type ScenarioFile, type UserProperty } from "#checker/api.ts";
-import type { CheckOptions } from "#checker/check/check-options.ts";
+import type { QuestionOptions } from "#checker/check/check-options.ts";
 import { createQuestion } from "#checker/check/question.ts";
 import { describeChangedRecords } from "#checker/check/report/changed-records.ts";
 import { saveDirectory } from "#checker/check/report/files.ts";
@@ -27,7 +27,7 @@ import { extendedTest, slowTest } from "#test/support/suite.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { OutputFolder } from "#traces/save/output-folder.ts";
 
-const ask = (variant: string, options: CheckOptions) => runPlan(planFor(variant, options));
+const ask = (variant: string, options: QuestionOptions) => runPlan(planFor(variant, options));
 const locateExample = (name: string) => join(repositoryRoot, "checker/examples", name);
 
 // The leader's record of a member
@@ -35,7 +35,7 @@ const locateExample = (name: string) => join(repositoryRoot, "checker/examples",
 const lostDisk = locateExample("lost-disk.json");
 
 /** Returns the leader's record of each other member, from the initial state that a search begins with. */
-function readRecords(options: CheckOptions): Map<string, string> {
+function readRecords(options: QuestionOptions): Map<string, string> {
   const setup = buildModel("etcd-3.6", options);
   const members = listScenarioMembers(setup.scenario);
   const nodes = createUnreducedCluster(setup).initial[0].localStates.map(({ node }) => node);

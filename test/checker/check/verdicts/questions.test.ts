@@ -4,7 +4,7 @@ import { omit, range } from "es-toolkit";
 import { expect } from "vitest";
 
 import { formatBounds } from "#checker/check/bounds.ts";
-import type { CheckOptions } from "#checker/check/check-options.ts";
+import type { QuestionOptions } from "#checker/check/check-options.ts";
 import { Random } from "#checker/methods/random.ts";
 import { walkRandomly } from "#checker/methods/sampling/walks.ts";
 import { resolveModelOptions } from "#checker/options/setup.ts";
@@ -225,7 +225,7 @@ slowDescribe("asking differently never turns FAIL into PASS", () => {
     },
   );
 
-  extendedTest.for<[string, CheckOptions]>([
+  extendedTest.for<[string, QuestionOptions]>([
     ["etcd-3.1.4+prevote", { properties: ["liveness"] }],
     ["etcd-3.1.4+prevote", { skip: ["EventuallyRecovers", "safety"] }],
     ["etcd-3.3.14+prevote", { properties: [stable] }],
@@ -242,7 +242,7 @@ slowDescribe("asking differently never turns FAIL into PASS", () => {
     },
   );
 
-  extendedTest.for<CheckOptions>([
+  extendedTest.for<QuestionOptions>([
     { skip: ["RecoveryTime"] },
     { proposals: 1, properties: ["safety"] },
     { proposals: 1, properties: ["NoPanic"] },

@@ -9,7 +9,7 @@ import { expect, test } from "vitest";
 
 import type { VariantModule } from "#checker/api.ts";
 import { mustDecide } from "#checker/answer/roles.ts";
-import type { CheckOptions } from "#checker/check/check-options.ts";
+import type { QuestionOptions } from "#checker/check/check-options.ts";
 import { decideAnswer } from "#checker/check/culprits.ts";
 import { planCheck, type Plan } from "#checker/check/plan.ts";
 import { createQuestion, listQuestions } from "#checker/check/question.ts";
@@ -39,7 +39,7 @@ const anyValue = fc.oneof(
   fc.record({ electionTimeout: fc.constantFrom(1500, 2000, 5000) }),
   fc.record({ latency: fc.integer({ min: 1, max: 50 }) }),
 );
-const anyShared = fc.constantFrom<CheckOptions>(
+const anyShared = fc.constantFrom<QuestionOptions>(
   {},
   { seed: 7 },
   { properties: ["safety", "RecoveryTime"] },
@@ -142,7 +142,7 @@ const quorumOf =
   ({ ids, voters }) =>
     ids.length >= Math.min(count, voters.length);
 
-slowTest.for<[string, Partial<VariantModule>, CheckOptions, string]>([
+slowTest.for<[string, Partial<VariantModule>, QuestionOptions, string]>([
   [
     "five members",
     { allowsStart: ({ length }) => length === 5, quorum: quorumOf(3) },

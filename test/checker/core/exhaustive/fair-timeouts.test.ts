@@ -19,7 +19,7 @@ import { listEnabledSteps } from "#model/cluster/path.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { ClusterState } from "#model/cluster/system.ts";
 import { etcdVariants } from "#model/cluster/variants/variants.ts";
-import { createCluster } from "#model/reductions/compose.ts";
+import { createReducedCluster } from "#model/reductions/compose.ts";
 import { canonicalizeState } from "#model/system/successors.ts";
 import { buildFixtureSetup, buildMemberSpecs } from "#test/support/builders.ts";
 import { extendedTest, ifExtended, slowTest } from "#test/support/suite.ts";
@@ -77,7 +77,7 @@ async function decide(setup: ModelSetup, property: Property = eventuallyStableLe
 
 /** Asks the plain solver whether the network can prevent every election. It tells a draw by its actions. */
 function canPreventElection(setup: ModelSetup): boolean {
-  const cluster = createCluster(setup);
+  const cluster = createReducedCluster(setup);
   const states: ClusterState[] = [];
   const numbers = new Map<string, number>();
   function add(state: ClusterState): number {

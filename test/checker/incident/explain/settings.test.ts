@@ -10,7 +10,7 @@ import {
   resolveSettings,
   type Settings,
 } from "#checker/incident/explain/settings.ts";
-import { describeDifference } from "#checker/incident/wording/cause.ts";
+import { describeSettingDifference } from "#checker/incident/wording/cause.ts";
 import { bootstrap, depose, start, stop, writeLogs } from "#test/checker/incident/script.ts";
 import {
   disrupt,
@@ -80,7 +80,7 @@ test.for<[string, string, object, object, RegExp]>([
 ])("differences: %s", ([, timeline, ofA, ofC, expected]) => {
   const [outage] = findLastOutage(`${timeline}; 5100 b elected 4`);
   const differences = findDifferences(outage.cause, outage, createSettings(ofA, ofC));
-  expect(differences.map((each) => describeDifference(each).text).join()).toMatch(expected);
+  expect(differences.map((each) => describeSettingDifference(each).text).join()).toMatch(expected);
 });
 
 test.for<[string, object, object, object]>([

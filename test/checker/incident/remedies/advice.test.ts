@@ -9,7 +9,7 @@ import { check, type CheckOptions } from "#checker/api.ts";
 import { summarizeRow } from "#checker/check/report/json.ts";
 import type { RowSummary } from "#checker/check/report/schema.ts";
 import { findVariant } from "#checker/incident/explain/models.ts";
-import type { Change } from "#checker/incident/wording/advice.ts";
+import type { AdvisedChange } from "#checker/incident/wording/advice.ts";
 import { buildRollout } from "#checker/options/build-rollout.ts";
 import { resolveVariant } from "#checker/options/setup.ts";
 import { planFor, runPlan, selectTasks } from "#test/support/plan.ts";
@@ -76,7 +76,7 @@ const mixturesWithPreVote = ["etcd-3.4+prevote", "etcd-3.6"].flatMap((variant) =
   fastMembers.map((fast) => mixTimers(variant, fast)),
 );
 
-const stepsByChange: Record<Change["kind"], readonly Step[]> = {
+const stepsByChange: Record<AdvisedChange["kind"], readonly Step[]> = {
   preVote: [
     rollOut("3.4", "3.4 --pre-vote"),
     ...["3.5", "3.6", "3.7"].map((version) => rollOut(`${version} --pre-vote=false`, version)),

@@ -6,7 +6,7 @@ import type { Disruption } from "#checker/incident/explain/disruption.ts";
 import { findOutages, type ExplainedOutage } from "#checker/incident/explain/outages.ts";
 import {
   describeCause,
-  describeDifference,
+  describeSettingDifference,
   describeEvidence,
 } from "#checker/incident/wording/cause.ts";
 import {
@@ -175,9 +175,9 @@ const createProcess = (name: string, stated: object[], kinds: string[] = []) =>
 test("unequal timers cite the last line that states each timeout", () => {
   const fastest = createProcess("a", [{ electionMs: 700 }, { electionMs: 500 }]);
   const slowest = createProcess("b", [{ electionMs: 5000 }, { heartbeatMs: 600 }]);
-  expect(showWithLines(describeDifference({ kind: "unequalTimers", fastest, slowest }))).toContain(
-    "b sends a heartbeat only every 0.6 s. [electionMs=500; electionMs=5000]",
-  );
+  expect(
+    showWithLines(describeSettingDifference({ kind: "unequalTimers", fastest, slowest })),
+  ).toContain("b sends a heartbeat only every 0.6 s. [electionMs=500; electionMs=5000]");
 });
 
 test("mixed PreVote cites the setting, or else the first campaign", () => {
@@ -186,7 +186,7 @@ test("mixed PreVote cites the setting, or else the first campaign", () => {
     createProcess("b", [], ["becameFollower", "becameCandidate"]),
   ];
   const on = [createProcess("c", [{ preVote: null }], ["becamePreCandidate", "becameCandidate"])];
-  expect(showWithLines(describeDifference({ kind: "mixedPreVote", off, on }))).toContain(
+  expect(showWithLines(describeSettingDifference({ kind: "mixedPreVote", off, on }))).toContain(
     "[preVote=false; becameCandidate 1; becamePreCandidate 0]",
   );
 });

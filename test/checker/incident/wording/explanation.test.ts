@@ -375,7 +375,7 @@ test.for<[string, string[], number | null, boolean]>([
 ])("advice on unequal timers: %s", ([, kinds, electionMs, expected]) => {
   const analysis = analyze(timeOut, {}, runWith({ a: { electionMs: 1000 }, b: { electionMs } }));
   vi.spyOn(settings, "resolveSettings").mockReturnValue(analysis.settings);
-  const differences = kinds.map((kind) => ({ kind }) as settings.Difference);
+  const differences = kinds.map((kind) => ({ kind }) as settings.SettingDifference);
   expect(composeAdvice({ ...analysis, differences }).fixes.length > 0).toBe(expected);
 });
 

@@ -7,20 +7,20 @@ import { expect, test } from "vitest";
 
 import {
   describeChanges,
-  type Change,
+  type AdvisedChange,
   type MissingLeader,
 } from "#checker/incident/wording/advice.ts";
 
-const preVoteChanges: Change[] = [
+const preVoteChanges: AdvisedChange[] = [
   { kind: "preVote", mayNeedUpgrade: false, enabled: [] },
   { kind: "preVote", mayNeedUpgrade: true, enabled: [] },
   { kind: "preVote", mayNeedUpgrade: false, enabled: ["a"] },
   { kind: "preVote", mayNeedUpgrade: true, enabled: ["a"] },
   { kind: "upgrade" },
 ];
-const longerTimers: Change = { kind: "longerTimers", member: "c" };
-const equalTimers: Change = { kind: "equalTimers" };
-const combinations: Change[][] = [
+const longerTimers: AdvisedChange = { kind: "longerTimers", member: "c" };
+const equalTimers: AdvisedChange = { kind: "equalTimers" };
+const combinations: AdvisedChange[][] = [
   ...preVoteChanges.flatMap((change) => [[change], [longerTimers, change], [change, equalTimers]]),
   [longerTimers],
   [equalTimers],
@@ -47,7 +47,7 @@ type Case = (typeof cases)[number];
 type Condition = (each: Case) => boolean;
 
 const advises =
-  (...kinds: Change["kind"][]): Condition =>
+  (...kinds: AdvisedChange["kind"][]): Condition =>
   ({ changes }) =>
     changes.some(({ kind }) => kinds.includes(kind));
 const lacksLeader =

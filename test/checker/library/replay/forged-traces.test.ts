@@ -14,7 +14,7 @@ import { nameVariant } from "#checker/library/replay/trace-names.ts";
 import { verifyAndExportTrace } from "#checker/library/export-trace.ts";
 import type { ClusterStep } from "#model/cluster/path.ts";
 import type { Trace } from "#traces/format/documents.ts";
-import { createCluster } from "#model/reductions/compose.ts";
+import { createReducedCluster } from "#model/reductions/compose.ts";
 import { recordTrace } from "#traces/format/record.ts";
 import { buildPageHeaderData } from "#traces/render/trace-page.ts";
 import { upgradeTrace } from "#traces/format/upgrade.ts";
@@ -67,7 +67,7 @@ test("a write that is dropped before the cluster has settled violates nothing", 
 test("a cycle on which no time passes is no livelock", () => {
   // A link breaks and heals, again and again, before the first tick.
   const setup = buildModel("etcd-3.4", { scenario: "bootstrap", flapping: ["mn-0--mn-1"] });
-  const machine = createUnreducedStateMachine(createCluster(setup));
+  const machine = createUnreducedStateMachine(createReducedCluster(setup));
   const path: ClusterStep[] = [];
   while (path.length < 2) {
     const enabled = machine.successors(path.at(-1)?.after ?? machine.initial);

@@ -13,7 +13,7 @@ import {
   update,
   type VariantModule,
 } from "#checker/api.ts";
-import type { CheckOptions } from "#checker/check/check-options.ts";
+import type { QuestionOptions } from "#checker/check/check-options.ts";
 import { findComparison } from "#checker/check/report/comparison.ts";
 import { runTask } from "#checker/check/run-task.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
@@ -21,7 +21,7 @@ import { verifyTrace } from "#checker/library/replay/verify.ts";
 import { CaseRunner } from "#checker/methods/comparison/case-runner.ts";
 import { describeCase, listCases } from "#checker/methods/comparison/cases.ts";
 import { maxWaitInTimeouts } from "#checker/methods/comparison/measure.ts";
-import { recordRun } from "#checker/methods/comparison/record-case.ts";
+import { recordMeasuredRun } from "#checker/methods/comparison/record-case.ts";
 import { tally, type Pair } from "#checker/methods/comparison/tally.ts";
 import { resolveVariant } from "#checker/options/setup.ts";
 import { loadVariantModuleObject } from "#checker/variants/loading/load.ts";
@@ -37,11 +37,11 @@ const step: VariantModule["step"] = (node, input, rules, base) => base(node, inp
 const define = (fields: Partial<VariantModule> = {}) =>
   loadVariantModuleObject({ extends: "etcd-3.6", step, ...fields }, resolveVariant);
 
-const planComparison = (variant: string | RaftVariant, options: CheckOptions = {}) =>
+const planComparison = (variant: string | RaftVariant, options: QuestionOptions = {}) =>
   selectTasks(planFor(variant, options), "baseComparison");
 
 /** Also returns a line for each difference, such as "worse write: the leader crashes (3)". */
-async function compare(variant: string | RaftVariant, options: CheckOptions, effort: number) {
+async function compare(variant: string | RaftVariant, options: QuestionOptions, effort: number) {
   const outcome = await runPlan(scaleSamples(planComparison(variant, options), effort));
   const { comparison, trace, bounds } = findComparison(outcome) ?? {};
   const lines = (comparison?.differences ?? []).map(
@@ -86,7 +86,7 @@ extendedTest.for([3, 2])("the model repeats every case of %i voters", (count, co
 
   for (const benchmarkCase of listCasesOf(variant, 3, count)) {
     const number = range(20).find((each) => runner.runCase(benchmarkCase, each) !== null)!;
-    const { trace } = recordRun(runner, benchmarkCase, number, "laterRead")!;
+    const { trace } = recordMeasuredRun(runner, benchmarkCase, number, "laterRead")!;
     expect(trace.reason, describeCase(benchmarkCase)).not.toContain("cannot repeat");
     expect(trace.steps.some(({ action }) => action.kind === "read")).toBe(true);
   }
@@ -111,7 +111,7 @@ slowTest(
     const { setup } = planComparison(variant, { members: 3 }).tasks[0]!;
     const runner = new CaseRunner(setup, { seed: 1, latency: 0.1, records: true });
     const leaderCrashes = listCasesOf(variant, 3).find(({ kind }) => kind === "crash")!;
-    const { trace } = recordRun(runner, leaderCrashes, 0, "elections")!;
+    const { trace } = recordMeasuredRun(runner, leaderCrashes, 0, "elections")!;
 
     expect(trace.reason).not.toContain("cannot repeat");
     expect(trace.steps.filter(({ action }) => action.kind === "notice")).toHaveLength(2);
@@ -411,7 +411,7 @@ test("the options and a module's timing set the sizes, the timeout and the laten
 });
 
 test("--property runs it alone, and --quick and --skip leave it out", () => {
-  const listKinds = (options: CheckOptions) =>
+  const listKinds = (options: QuestionOptions) =>
     planFor(define(), options).tasks.map(({ search }) => search.kind);
   const properties = ["BaseComparison"];
 

@@ -18,7 +18,7 @@ import { withTimeoutDraws } from "#model/raft/inputs.ts";
 import type { Message } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import * as canonical from "#model/reductions/canonical.ts";
-import { createCluster } from "#model/reductions/compose.ts";
+import { createReducedCluster } from "#model/reductions/compose.ts";
 import {
   buildFixtureSetup,
   buildLeader,
@@ -62,7 +62,7 @@ function createModel({ edit = noEdit, isModule, omitsForwarding }: Situation) {
   });
   return {
     steps,
-    model: new UntimedModel(setup, createCluster(setup), steps, null, omitsForwarding),
+    model: new UntimedModel(setup, createReducedCluster(setup), steps, null, omitsForwarding),
   };
 }
 
@@ -292,7 +292,7 @@ const refusal = buildMessage("MsgPreVoteResp", { from: 2, to: 3, reject: true })
 function mayLeaderGetWrite(fields: Situation): boolean {
   const situation = { ...preVote, ...fields, budget: { proposals: 1, ...fields.budget } };
   const created = createModel(situation);
-  const { memberRules } = createCluster(setup);
+  const { memberRules } = createReducedCluster(setup);
   const cluster = { memberRules, steps: created.steps, silenceLimit: 1, omitsForwarding: true };
   return mayPropose(cluster, buildState(situation, created), 0);
 }
@@ -449,7 +449,7 @@ test.for([
   [{}, { pendingAdvanceTicks: 1, isolated: true }, "follower isolated late"],
   [{ timeout: 9 }, {}, "election timeouts that are shorter or longer than etcd's"],
 ] as const)("a member that starts with %j and %j is: %s", async ([timer, fields, expected]) => {
-  const cluster = createCluster(setup);
+  const cluster = createReducedCluster(setup);
   const [{ localStates, shared }] = cluster.initial;
   const second = { ...localStates[1]!, ...fields, node: { ...localStates[1]!.node, ...timer } };
   const initial = [{ localStates: localStates.with(1, second), shared }] as const;
@@ -533,7 +533,7 @@ test.for([
   ([preCandidateKeeps, role]) => {
     const pair = buildSmallSetup([{}, {}], {}, { preCandidateKeeps });
     const { steps } = createUntimedModel(pair);
-    const { memberRules } = createCluster(pair);
+    const { memberRules } = createReducedCluster(pair);
     const node = steps.interner.internNode(buildNode({ role: "preCandidate" }));
     expect(endElection({ memberRules, steps }, node, node.state.vote).role).toBe(role);
   },

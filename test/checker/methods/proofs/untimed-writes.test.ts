@@ -19,7 +19,7 @@ import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
 import { zeroFaultBudgets } from "#model/cluster/scenarios/budgets.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { VersionRules } from "#model/raft/rules.ts";
-import { createCluster } from "#model/reductions/compose.ts";
+import { createReducedCluster } from "#model/reductions/compose.ts";
 import type { MemberSpecOverrides } from "#test/support/builders.ts";
 import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
 import { specify } from "#test/support/specify.ts";
@@ -78,7 +78,7 @@ function listQuietSuccessors({ states, starts, targets, edgeLabels, quiescent }:
  * would say less, because a state that one exchange fails to reach is often reached by another.
  */
 async function summarize(setup: ModelSetup, omitsForwarding: boolean) {
-  const cluster = createCluster(setup);
+  const cluster = createReducedCluster(setup);
   const steps = new UntimedSteps(cluster.memberRules, () => undefined);
   const renumber = createRenumberer(setup, steps);
   const model = new UntimedModel(setup, cluster, steps, renumber, omitsForwarding);
@@ -123,7 +123,8 @@ async function compare(setup: ModelSetup, known?: Awaited<ReturnType<typeof summ
   return { lost, saved: full.states - reduced.states };
 }
 
-const isReduced = (setup: ModelSetup) => writes.mayOmitForwarding(setup, createCluster(setup));
+const isReduced = (setup: ModelSetup) =>
+  writes.mayOmitForwarding(setup, createReducedCluster(setup));
 
 const lagging = { log: "4", lead: 0 };
 const leaderless = { lead: 0 };

@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { Random } from "#checker/methods/random.ts";
 import { moveOnBeforeAnswer } from "#checker/methods/sampling/nemesis/deliveries.ts";
 import { generateExecutions } from "#checker/methods/sampling/nemesis/moves.ts";
-import { Nemesis } from "#checker/methods/sampling/nemesis/nemesis.ts";
+import { ModelNemesis } from "#checker/methods/sampling/nemesis/nemesis.ts";
 import { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
 import type { ScheduleAction } from "#checker/methods/sampling/schedule.ts";
 import type { Message, MessageType } from "#model/raft/message.ts";
@@ -68,7 +68,7 @@ test.for(["MsgPreVoteResp", "MsgVoteResp", "MsgReadIndexResp", "MsgOfAModule"])(
     );
     const random = new Random(getTestSeed(context));
     const firstActions = range(2000).map(() => {
-      const nemesis = new Nemesis(runner, random);
+      const nemesis = new ModelNemesis(runner, random);
       moveOnBeforeAnswer(nemesis, buildMessage(type as MessageType));
       return nemesis.execution.schedule[0]?.kind;
     });

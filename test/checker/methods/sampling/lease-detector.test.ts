@@ -2,7 +2,7 @@ import { expect, test } from "vitest";
 
 import { Random } from "#checker/methods/random.ts";
 import { LeaseDetector } from "#checker/methods/sampling/leases/lease-detector.ts";
-import { Nemesis } from "#checker/methods/sampling/nemesis/nemesis.ts";
+import { ModelNemesis } from "#checker/methods/sampling/nemesis/nemesis.ts";
 import { ScheduleRunner } from "#checker/methods/sampling/runner.ts";
 import { buildModel } from "#checker/options/setup.ts";
 import type { LogIndex } from "#model/raft/ids.ts";
@@ -21,7 +21,7 @@ function findLease(indexes: readonly number[]) {
     };
   };
   const setup = buildModel("etcd-3.6", { scenario: "reads" });
-  const nemesis = new Nemesis(new ScheduleRunner({ setup, draw: 0 }, step, []), new Random(1));
+  const nemesis = new ModelNemesis(new ScheduleRunner({ setup, draw: 0 }, step, []), new Random(1));
   return new LeaseDetector(step).findLease(nemesis, nemesis.rules.members[0]!);
 }
 

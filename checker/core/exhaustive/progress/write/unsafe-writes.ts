@@ -22,7 +22,7 @@ import { findViolations } from "#checker/core/judge/invariants.ts";
 import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
 import { withFullStateObservation } from "#checker/core/properties/user-code/views.ts";
 import { stepNode } from "#model/raft/step.ts";
-import { createCluster } from "#model/reductions/compose.ts";
+import { createReducedCluster } from "#model/reductions/compose.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { repeatConcretely, type WriteGraph } from "./write-graph.ts";
 
@@ -69,7 +69,7 @@ async function recordUnsafeWrite(writes: WriteGraph, index: number): Promise<Tra
 
   // Take the whole execution again in the model of a trace, which has no abstraction and follows no write.
   const setup = { ...writes.setup, searchConfig: withoutAbstraction(writes.setup.searchConfig) };
-  const cluster = createCluster(setup, stepNode);
+  const cluster = createReducedCluster(setup, stepNode);
   const path = repeatSteps(cluster, [...concrete.prefix, ...rest.steps])!;
   const invariant = writes.invariants[index]!;
   const [found] = findViolations(withFullStateObservation(cluster), path, [invariant]);

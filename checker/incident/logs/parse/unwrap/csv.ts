@@ -10,7 +10,7 @@
 import { parse, type Options } from "csv-parse/sync";
 import { attempt, trimEnd } from "es-toolkit";
 
-import type { Row } from "#traces/files/rows.ts";
+import type { TextRow } from "#traces/files/rows.ts";
 import { inputLimits } from "#traces/util/input-limits.ts";
 import { toJsonLine, type LineSink, type LossSink } from "./sink.ts";
 
@@ -111,7 +111,7 @@ function hasOpenQuote(text: string): boolean {
 /** Parses each record on its own, so that a damaged one does not end the reading. */
 export class TableReader implements LineSink {
   /** The rows of a record in which a quoted cell is still open. */
-  #open: Row[] = [];
+  #open: TextRow[] = [];
   #openLength = 0;
 
   constructor(
@@ -120,7 +120,7 @@ export class TableReader implements LineSink {
     private readonly losses: LossSink,
   ) {}
 
-  add(row: Row): void {
+  add(row: TextRow): void {
     // A title may state the members' names, as above any other log.
     if (row.number < this.layout.topRows) this.sink.add(row);
     if (row.number <= this.layout.topRows) return;
@@ -138,12 +138,12 @@ export class TableReader implements LineSink {
     this.sink.finish();
   }
 
-  #takeRows(): Row[] {
+  #takeRows(): TextRow[] {
     this.#openLength = 0;
     return this.#open.splice(0);
   }
 
-  #readRecord(rows: readonly Row[]): void {
+  #readRecord(rows: readonly TextRow[]): void {
     const { dialect, width, columns } = this.layout;
     const { number } = rows[0]!;
     const { end } = rows.at(-1)!;
@@ -165,7 +165,7 @@ export class TableReader implements LineSink {
     }
   }
 
-  #giveUp(rows: readonly Row[]): void {
+  #giveUp(rows: readonly TextRow[]): void {
     for (const row of rows) this.losses.addFragment(row);
   }
 }

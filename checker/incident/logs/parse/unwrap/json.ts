@@ -14,7 +14,7 @@
 import { JSONParser, TokenType, type ParsedElementInfo } from "@streamparser/json";
 import { attempt, isPlainObject } from "es-toolkit";
 
-import type { Row } from "#traces/files/rows.ts";
+import type { TextRow } from "#traces/files/rows.ts";
 import { formatMib, inputLimits } from "#traces/util/input-limits.ts";
 import type { Pages } from "./pages.ts";
 import { toJsonLine, type Fragment, type LineSink, type LossSink } from "./sink.ts";
@@ -24,7 +24,7 @@ const documentStart =
   /^\s{0,200}(?:[[{]\s*$|\[\s*(?:\{\s*(?:"|$)|\[\s*[{"]|"[^"]{30})|\{\s*"(?!level|log")[^[]{0,5000}":\s*\[\s*(?:[{[\]]|$))/;
 
 /** No entry is beyond the limit on lines, so such a row can only be a whole document. */
-const beginsDocument = ({ text, end }: Row): boolean =>
+const beginsDocument = ({ text, end }: TextRow): boolean =>
   documentStart.test(text) || (end === "limit" && text.startsWith('{"'));
 
 /** Passes on the rows outside of such JSON as they are. */
@@ -42,7 +42,7 @@ export class JsonReader implements LineSink {
     private readonly pages: Pages,
   ) {}
 
-  add(row: Row): void {
+  add(row: TextRow): void {
     if (row.number === this.#lostRow) return;
     if (this.#document === null && beginsDocument(row))
       this.#document = new JsonDocument(this.sink, this.pages);
@@ -67,7 +67,7 @@ export class JsonReader implements LineSink {
     this.sink.finish();
   }
 
-  #passOn(row: Row): void {
+  #passOn(row: TextRow): void {
     if (row.end === "limit") {
       const limit = formatMib(inputLimits.lineCharacters);
       this.losses.addWarning(`left out line ${row.number}, which exceeds the limit of ${limit}`);
@@ -78,7 +78,7 @@ export class JsonReader implements LineSink {
   }
 
   /** The row in which the syntax breaks may be an ordinary line, as after a stray bracket. */
-  #recover(document: JsonDocument, row: Row): void {
+  #recover(document: JsonDocument, row: TextRow): void {
     if (document.lastEntryRow === row.number) {
       this.losses.addWarning(`left out the rest of line ${row.number}, where the JSON is invalid`);
       this.#lostRow = row.number;
@@ -127,7 +127,7 @@ class JsonDocument {
    *
    * @throws Error if an entry is too large or too deeply nested.
    */
-  write({ text, number, end }: Row): boolean {
+  write({ text, number, end }: TextRow): boolean {
     this.#rowNumber = number;
     const whole = end === "lineBreak" ? `${text}\n` : text;
     // Smaller parts keep track of which text is still pending, even if the file is one row.

@@ -1,9 +1,9 @@
 /** What the stages that restore a log's lines pass to each other. unwrap.ts lists those stages. */
 
-import type { Row } from "#traces/files/rows.ts";
+import type { TextRow } from "#traces/files/rows.ts";
 
 /** A line has the number of the row in which it begins. */
-export interface Line extends Row {
+export interface Line extends TextRow {
   /** Whether a parser has taken the line out of an export. It then was never on a screen. */
   readonly isExported?: true;
 }
@@ -23,7 +23,7 @@ export interface LossSink {
   addWarning(warning: string): void;
 }
 
-export type Fragment = Pick<Row, "text" | "number">;
+export type Fragment = Pick<TextRow, "text" | "number">;
 
 /** Presents an entry of an export as one line of JSON, which the parser reads like any other. */
 export const toJsonLine = (entry: object, number: number): Line => ({

@@ -6,7 +6,7 @@
  *     screen-rows.ts       joins what a terminal has wrapped
  */
 
-import type { Row } from "#traces/files/rows.ts";
+import type { TextRow } from "#traces/files/rows.ts";
 import { detectTable, isResavedTable, restoreResavedRow, TableReader } from "./csv.ts";
 import { JsonReader } from "./json.ts";
 import { Pages } from "./pages.ts";
@@ -22,7 +22,7 @@ export class Unwrapper implements LineSink {
   readonly pages = new Pages();
   readonly #next: LineSink;
   /** The rows that are held back until the reader is chosen. */
-  readonly #sample: Row[] = [];
+  readonly #sample: TextRow[] = [];
   #reader: TableReader | JsonReader | null = null;
   #isResaved = false;
 
@@ -39,7 +39,7 @@ export class Unwrapper implements LineSink {
     return this.#reader instanceof JsonReader && this.#reader.hasStreams;
   }
 
-  add(row: Row): void {
+  add(row: TextRow): void {
     if (this.#reader !== null) {
       this.#reader.add(this.#restore(row));
       return;
@@ -66,7 +66,7 @@ export class Unwrapper implements LineSink {
     return reader;
   }
 
-  #restore(row: Row): Row {
+  #restore(row: TextRow): TextRow {
     return this.#isResaved ? { ...row, text: restoreResavedRow(row.text) } : row;
   }
 }
