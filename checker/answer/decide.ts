@@ -10,6 +10,8 @@
  *     roles.ts                which results count, and when a proof spares other searches
  *     gaps.ts, coverage.ts    further results, for what all searches together have left out
  *     decide.ts               the answer
+ *
+ * For an adapter, real-code.ts takes the place of the first three.
  */
 
 import { isAboutSafety, isError, isViolation, verdicts, type PropertyResult } from "./result.ts";

@@ -4,9 +4,10 @@ import { compact } from "es-toolkit";
 
 import type { SavedFile } from "#checker/adapters/failures/saved-files.ts";
 import type { SavedRun } from "#checker/adapters/failures/saved-run.ts";
-import type { ReplayFinding, Trial } from "#checker/adapters/replay/replay-saved.ts";
+import type { Trial } from "#checker/adapters/replay/replay-saved.ts";
 import type { RunDifference } from "#checker/adapters/failures/differences.ts";
 import { combineAnswers, decide } from "#checker/answer/decide.ts";
+import { replayVerdicts } from "#checker/answer/real-code.ts";
 import { formatCountWithNoun, formatWithThousandsSeparators } from "#traces/util/format.ts";
 import { identifyAdapter, toSavedRun } from "./documents.ts";
 import { findEventNumber } from "./run-table.ts";
@@ -18,19 +19,6 @@ export interface TriedFile extends SavedFile {
   /** Where its failing run has been saved anew. */
   readonly savedAs: string | undefined;
 }
-
-const verdicts: Readonly<Record<ReplayFinding["kind"], ReplayedRun["verdict"]>> = {
-  failed: "violated",
-  failedNearby: "violated",
-  gone: "none found",
-  suspectedNearby: "unknown",
-  strayed: "unknown",
-  rare: "unknown",
-  stopped: "unknown",
-  excused: "unknown",
-  notChecked: "unknown",
-  skipped: "unknown",
-};
 
 export function buildReplayReport(
   files: readonly TriedFile[],
@@ -49,7 +37,7 @@ export function buildReplayReport(
 }
 
 function toResult({ path, saved, trial, savedAs }: TriedFile): ReplayedRun {
-  const result = { property: saved.property, verdict: verdicts[trial.finding.kind] };
+  const result = { property: saved.property, verdict: replayVerdicts[trial.finding.kind] };
   return {
     file: path,
     answer: decide([result]).answer,

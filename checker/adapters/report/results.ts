@@ -1,13 +1,11 @@
 /** Maps the report of a search to results, from which checker/answer decides between PASS, FAIL and UNKNOWN. */
 
 import { propertyNames, type PropertyName } from "#checker/adapters/run/properties.ts";
+import { decideSearch } from "#checker/answer/real-code.ts";
 import type { PropertyResult } from "#checker/answer/result.ts";
 import type { ReportedFailure, TestReport } from "./schema.ts";
 
 type Findings = Omit<TestReport, "answer">;
-
-/** Why a search that has found nothing has not shown enough either. */
-export type Doubt = "notBegun" | "endedEarly" | "noWrite" | "idleRestarts" | "cutRecovery";
 
 export interface TestResult extends PropertyResult {
   readonly failure?: ReportedFailure;
@@ -15,9 +13,8 @@ export interface TestResult extends PropertyResult {
 
 /** The first result is about the search as a whole. A property has one for each of its failures. */
 export function listTestResults(report: Findings): TestResult[] {
-  const verdict = findDoubt(report) === null ? "none found" : "unknown";
   return [
-    { property: "search", verdict },
+    { property: "search", verdict: decideSearch(report) },
     ...propertyNames.flatMap((name) => listResults(name, report)),
   ];
 }
@@ -25,17 +22,6 @@ export function listTestResults(report: Findings): TestResult[] {
 /** The properties that the user has asked for, and that must therefore have been checked. */
 export const listNamedProperties = ({ maxRounds }: Findings): PropertyName[] =>
   maxRounds === undefined ? [] : ["ElectionRounds"];
-
-export function findDoubt(report: Findings): Doubt | null {
-  const { failures, runs, earlyEnd, exercised } = report;
-  if (failures.length > 0) return null;
-  if (runs === 0) return "notBegun";
-  // A search that the user's own time limit has ended is a smaller sample, but as valid as any other.
-  if (earlyEnd !== undefined && earlyEnd !== "time") return "endedEarly";
-  if (exercised.writes === 0) return "noWrite";
-  if (report.hasIdleRestarts) return "idleRestarts";
-  return report.hasCutRecovery ? "cutRecovery" : null;
-}
 
 function listResults(
   property: PropertyName,
