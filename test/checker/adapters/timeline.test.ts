@@ -109,6 +109,21 @@ test("a stream loses a message only when its connection breaks, and delays the o
   ]);
 });
 
+test("a message that arrives is told apart from a delayed one of its type", () => {
+  const run = new ScriptedRun("stream");
+  run.deliver(run.take("timeout", 1, { sends: ["Vote 2", "Vote 2"] }), 2);
+  const older = run.take("timeout", 3, { sends: ["Vote 2"] });
+  run.take("timeout", 3, { sends: ["Vote 2"] });
+  run.deliver(older, 2);
+  expect(listEvents(run.finish())).toStrictEqual([
+    "1 times out; its Vote (1 of 2) to 2 is delayed",
+    "2 gets Vote from 1",
+    "3 times out",
+    "3 times out; its Vote to 2 is delayed",
+    "2 gets Vote from 3 (older, from event 3)",
+  ]);
+});
+
 test("a recovery loses what it passes over, but not what is on its way when the record ends", () => {
   const run = new ScriptedRun();
   run.stopFaults();

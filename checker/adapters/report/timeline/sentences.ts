@@ -11,7 +11,13 @@ import { formatNumberRuns } from "#traces/render/values.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
 import { formatCountWithNoun, formatList, truncate } from "#traces/util/format.ts";
 import { listEffects } from "./effects.ts";
-import { stateAfter, stateBefore, type PlacedStep, type SentMessage } from "./steps.ts";
+import {
+  labelMessage,
+  stateAfter,
+  stateBefore,
+  type PlacedStep,
+  type SentMessage,
+} from "./steps.ts";
 
 type Steps = readonly PlacedStep[];
 
@@ -161,12 +167,13 @@ function describeTimer(steps: Steps, times: string): string {
 function describeFates(steps: Steps): string {
   const { op, member } = steps.at(-1)!;
   const subject = op === "disconnect" ? null : member;
+  const sent = steps.flatMap((step) => step.sent);
   const clauses = (["lost", "delayed"] as const).map((fate) => {
     const messages = steps.flatMap((step) => step[fate]);
     if (messages.length === 0) return "";
     const owned = [...Map.groupBy(messages, ({ from }) => from)].map(([from, own]) => {
       const owner = from === subject ? "its" : `${from}'s`;
-      return `${owner} ${nameMessages(own).join(" and ")}`;
+      return `${owner} ${nameMessages(own, sent).join(" and ")}`;
     });
     const isOneBroadcast =
       uniqBy(messages, ({ from, type }) => `${from} ${type}`).length === 1 &&
@@ -176,10 +183,20 @@ function describeFates(steps: Steps): string {
   return clauses.join("");
 }
 
-/** Names the messages of one sender, as in "Vote to 2, 3" and "8 Stored to 1". */
-function nameMessages(messages: readonly SentMessage[]): string[] {
-  const perLink = [...Map.groupBy(messages, ({ type, to }) => `${to} ${type}`).values()];
-  const alike = Map.groupBy(perLink, (same) => countMessages(same.length, same[0]!.type));
+/**
+ * Names the messages of one sender, as in "Vote to 2, 3" and "8 Stored to 1".
+ *
+ * @param sent - All that was sent with them. If only some of a kind are meant, those are "Append (1 of 2) to 3".
+ */
+function nameMessages(messages: readonly SentMessage[], sent = messages): string[] {
+  const totals = countBy(sent, labelMessage);
+  const perLink = [...Map.groupBy(messages, labelMessage).values()];
+  const alike = Map.groupBy(perLink, (same) => {
+    const { type } = same[0]!;
+    const total = totals[labelMessage(same[0]!)] ?? 0;
+    if (same.length >= total) return countMessages(same.length, type);
+    return `${toPlainLine(type)} (${same.length} of ${total})`;
+  });
   return [...alike].map(([name, links]) => {
     const each = links.length > 1 && links[0]!.length > 1 ? "each of " : "";
     return `${name} to ${each}${links

@@ -45,7 +45,8 @@ export interface PlacedStep extends SavedStep {
   readonly before: ReportedStates;
   readonly after: ReportedStates;
   readonly delivered: SentMessage | undefined;
-  readonly arrival: "again" | "late" | undefined;
+  /** "older" is a message that comes in time, but could be taken for a later one that is lost or delayed. */
+  arrival: "again" | "late" | "older" | undefined;
   readonly sent: readonly SentMessage[];
   readonly lost: SentMessage[];
   /** What it sends on a stream, and neither arrives nor is lost while the faults last. */
@@ -92,6 +93,7 @@ export function placeSteps(run: ShownRun): PlacedRun {
 
   const messages = post.list();
   if (steps.length > 0) settleFates(run, steps, messages);
+  markOlderArrivals(steps.slice(0, run.steps.length));
   return { initial, steps, messages };
 }
 
@@ -202,6 +204,19 @@ function settleFates(
     } else if (meetsFaults && (deliveries[0] ?? Infinity) >= run.steps.length) {
       origin.delayed.push(message);
     }
+  }
+}
+
+/** The sender, receiver and type of a message, which are all that a sentence says of it. */
+export const labelMessage = ({ from, to, type }: SentMessage): string => `${from} ${to} ${type}`;
+
+function markOlderArrivals(steps: readonly PlacedStep[]): void {
+  const lastWithheld = new Map<string, number>();
+  for (const step of steps) {
+    const { delivered, lost, delayed } = step;
+    if (delivered && delivered.sendStep < (lastWithheld.get(labelMessage(delivered)) ?? -1))
+      step.arrival ??= "older";
+    for (const each of [...lost, ...delayed]) lastWithheld.set(labelMessage(each), each.sendStep);
   }
 }
 
