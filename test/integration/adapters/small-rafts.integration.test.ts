@@ -28,7 +28,7 @@ const kits = [
   },
   {
     name: "java",
-    compile(folder: string) {
+    compile: (folder: string) => {
       execFileSync("javac", ["Adapter.java"], { cwd: folder });
       return ["java", "--add-opens=java.base/java.lang=ALL-UNNAMED", "-cp", folder, "Adapter"];
     },
