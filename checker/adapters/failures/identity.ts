@@ -1,7 +1,7 @@
 /**
- * Decides whether two failing runs show the same bug. Their properties must agree, and so must the words of a
- * panic. Other violations have no such text, so they are told apart by what is unusual about the member that
- * violates the property: a stale read at a sole voter is another bug than one at a leader that has been removed.
+ * Decides whether two failing runs show the same bug. Their properties must agree, and so must the words and the
+ * place of a panic. Other violations have no such text, so they are told apart by what is unusual about the member
+ * that violates the property: a stale read at a sole voter is another bug than one at a leader that has been removed.
  *
  * A long run has many such *circumstances* by chance, and shrinking leaves those that its bug needs. So a shrunk
  * failure covers each run that has at least its circumstances.
@@ -9,7 +9,8 @@
 
 import { isSubset, range } from "es-toolkit";
 
-import { identifyFailure, type PropertyName } from "#checker/adapters/run/properties.ts";
+import { hiddenArgument } from "#checker/adapters/protocol/hide-arguments.ts";
+import { formatKey, keepLetters, type PropertyName } from "#checker/adapters/run/properties.ts";
 import type { Run } from "#checker/adapters/run/run.ts";
 import type { Schedule } from "#checker/adapters/run/schedule.ts";
 import { listReactions } from "./differences.ts";
@@ -21,7 +22,33 @@ export interface FailureIdentity {
 }
 
 export const covers = (general: FailureIdentity, special: FailureIdentity): boolean =>
-  general.key === special.key && isSubset(special.circumstances, general.circumstances);
+  matchesKey(general.key, special.key) && isSubset(special.circumstances, general.circumstances);
+
+/** What a saved run leaves out matches anything: the arguments of its command, and a place that it does not name. */
+export const identifySavedFailure = ({ property, variety, place }: SavedRun): string =>
+  formatKey(
+    property,
+    variety.split(hiddenArgument).map(keepLetters).join(wildcard),
+    place ?? wildcard,
+  );
+
+/** No key of a run has this. */
+const wildcard = "\n";
+
+export function matchesKey(pattern: string, key: string): boolean {
+  const [first, ...parts] = pattern.split(wildcard);
+  const last = parts.pop();
+  if (last === undefined) return pattern === key;
+  if (!key.startsWith(first!)) return false;
+
+  let end = first!.length;
+  for (const part of parts) {
+    const start = key.indexOf(part, end);
+    if (start === -1) return false;
+    end = start + part.length;
+  }
+  return key.slice(end).endsWith(last);
+}
 
 export function identifyRun({ violation, schedule, states }: Run): FailureIdentity {
   const { key, property } = violation!;
@@ -33,7 +60,7 @@ export function identifySavedRun(saved: SavedRun): FailureIdentity {
   const findVoters = (id: number) =>
     reactions.findLast(({ member }) => member === id)?.after.voters;
   return {
-    key: identifyFailure(saved),
+    key: identifySavedFailure(saved),
     circumstances: listCircumstances(saved.property, saved, findVoters),
   };
 }

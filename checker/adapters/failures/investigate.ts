@@ -109,10 +109,14 @@ function countReplay({ replays, run: original }: Failure, run: Run): void {
 /** Replays a shrunk run, and makes it the failure's own as soon as it has failed again. */
 async function adoptIfRepeatable(
   failure: Failure,
-  { run: small, isComplete: isShrunk }: { run: Run; isComplete: boolean },
+  { run: small, isComplete }: { run: Run; isComplete: boolean },
   options: ReplayOptions,
 ): Promise<boolean> {
   const violation = violationOf(failure);
+  // A run that was fully shrunk before stays so, unless this attempt has shown otherwise.
+  const isShrunk =
+    isComplete ||
+    (failure.isShrunk && small.schedule.steps.length === failure.run.schedule.steps.length);
   const candidate = { ...failure, replays: { count: 0, reproduced: 0 } };
 
   // The candidate was found by a replay, unless that gave up early. So it is kept even if Ctrl-C ends the work now.

@@ -106,6 +106,8 @@ export const savedRunSchema = createDocumentSchema(
     reason: singleLineTextSchema,
     /** Tells this failure from others of the property, such as other panics. */
     variety: Type.String(),
+    /** The function and file that have thrown a panic. Without it, the run stands for that panic at any place. */
+    place: Type.Optional(Type.String()),
     replays: replaysSchema,
     isShrunk: Type.Boolean(),
     /** Is neither written nor read, since a command may hold a secret. Files of quorate 1.4 have it. */

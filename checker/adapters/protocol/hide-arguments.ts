@@ -4,7 +4,9 @@
  *
  *     Error: login with "sesame" refused      becomes      Error: login with "***" refused
  *
- * Nothing shows which argument is a secret, so all are hidden, and so are their parts.
+ * Nothing shows which argument is a secret, so all are hidden, and so are their parts. Only the names of code
+ * stay, since those are no data: the type of an error, and the functions and files of its stack. Otherwise
+ * `java Adapter` would give `at ***.call(***.java:62)`.
  */
 
 import { delimiter, join } from "node:path";
@@ -12,6 +14,7 @@ import { delimiter, join } from "node:path";
 import { uniq } from "es-toolkit";
 
 import { tryStat } from "#traces/util/files.ts";
+import { locateFrameNames } from "./stacks.ts";
 
 export const hiddenArgument = "***";
 
@@ -23,9 +26,23 @@ const minLength = 4;
 /** A shorter text is hidden only as a whole word, so that the argument "last" leaves "lastIndex" alone. */
 const minLengthWithinWord = 8;
 
+/** The words with which runtimes begin the line of an error, by which its cause is found. */
+const errorHeading =
+  /^(?:panic:|fatal error:|Traceback |(?:Caused by: )?[\w.$]*(?:Error|Exception)(?=:|$))/gm;
+
 export function hideArguments(text: string, command: readonly string[]): string {
   const pattern = patterns.getOrInsertComputed(command, createPattern);
-  return pattern === null ? text : text.replaceAll(pattern, hiddenArgument);
+  if (pattern === null || text.search(pattern) === -1) return text;
+
+  const headings = Array.from(
+    text.matchAll(errorHeading),
+    ({ 0: heading, index }) => [index, index + heading.length] as const,
+  );
+  const names = [...headings, ...locateFrameNames(text)];
+  return text.replaceAll(pattern, (match, index: number) => {
+    const isName = names.some(([start, end]) => start <= index && index + match.length <= end);
+    return isName ? match : hiddenArgument;
+  });
 }
 
 /** Every run has a note to hide them in, and making a pattern searches the PATH. */

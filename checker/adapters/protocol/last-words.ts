@@ -10,10 +10,13 @@
 import { stripVTControlCharacters } from "node:util";
 
 import { escapeUntrustedText, toPlainLine } from "#traces/util/escape.ts";
+import { findPlace, locateFrameNames } from "./stacks.ts";
 
 export interface LastWords {
   /** The line that names the cause. It is null if nothing was written. */
   readonly cause: string | null;
+  /** The function and file that have thrown it, if a stack shows them. */
+  readonly place?: string | undefined;
   /** The text, with its indentation, and safe to print. */
   readonly lines: readonly string[];
 }
@@ -34,6 +37,9 @@ const causePattern = new RegExp(
 /** Before this, V8 names whichever phase of its collector has given up. */
 const collectorPhase = /(?<=^FATAL ERROR: ).*Allocation failed - /;
 
+/** A stack or a heap runs out in whichever function comes last, and Go's fatal errors list any goroutine first. */
+const placelessCause = /stack ?overflow|call stack size|RecursionError|MemoryError|^fatal error: /i;
+
 /** A saved run has room for this much in one line. A longer one is continued in the next. */
 const linePart = /.{1,5000}/gu;
 
@@ -48,7 +54,7 @@ export function readLastWords(output: string): LastWords {
   const found = lines.findLastIndex((line) => causePattern.test(line));
   const position = found === -1 ? lines.length - 1 : found;
   return {
-    cause: quoteCause(lines, position),
+    ...readCause(lines, position),
     lines: lines.slice(Math.max(0, position - maxLinesBeforeCause)),
   };
 }
@@ -57,11 +63,11 @@ export function readLastWords(output: string): LastWords {
 export function readPanic(text: string): LastWords {
   const lines = splitLines(text);
   if (lines.length === 0) return { cause: null, lines };
-  if (!lines[0]!.startsWith("Traceback ")) return { cause: quoteCause(lines, 0), lines };
+  if (!lines[0]!.startsWith("Traceback ")) return { ...readCause(lines, 0), lines };
 
   const lastFrame = lines.findLastIndex((line) => line.startsWith("  File "));
   const position = lines.findIndex((line, i) => i > lastFrame && /^\S/.test(line));
-  return { cause: quoteCause(lines, Math.max(0, position)), lines };
+  return { ...readCause(lines, Math.max(0, position)), lines };
 }
 
 /** Returns up to `count` lines, from the last one on that is part of `cause`. */
@@ -77,13 +83,11 @@ const splitLines = (text: string): string[] =>
     .filter((line) => line.trim() !== "")
     .flatMap((line) => escapeUntrustedText(line.replaceAll("\t", "    ")).match(linePart)!);
 
-function quoteCause(lines: readonly string[], position: number): string {
+function readCause(lines: readonly string[], position: number): Omit<LastWords, "lines"> {
   const line = lines[position]!.replace(collectorPhase, "");
+  const next = lines[position + 1] ?? "";
   // Rust puts the message on the next line.
-  if (line.endsWith(":")) return toPlainLine(`${line} ${lines[position + 1] ?? ""}`);
-  if (!/^[\w.$]*(Error|Exception)$/.test(line)) return toPlainLine(line);
-
-  // Without a message, only the innermost frame tells one failed assertion from another.
-  const frame = lines[position + 1] ?? lines.findLast((each) => each.startsWith("  File "));
-  return toPlainLine(`${line} ${frame ?? ""}`);
+  const isContinued = line.endsWith(":") && locateFrameNames(next).length === 0;
+  const cause = toPlainLine(isContinued ? `${line} ${next}` : line);
+  return { cause, place: placelessCause.test(cause) ? undefined : findPlace(lines, position) };
 }

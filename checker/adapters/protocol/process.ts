@@ -18,6 +18,8 @@ export class AdapterDeath extends Error {
     how: string,
     readonly isHang: boolean,
     readonly lastWords: LastWords,
+    /** The same before the command's arguments were hidden in them. They must not be saved. */
+    readonly rawLastWords: LastWords,
   ) {
     super(`the adapter ${how}`);
   }
@@ -178,8 +180,8 @@ export class AdapterProcess {
 
   #explainEnd(how: string, isHang: boolean): Error {
     if (this.answered > 0) {
-      const output = hideArguments(this.#errorOutput, this.command);
-      return new AdapterDeath(how, isHang, readLastWords(output));
+      const shown = hideArguments(this.#errorOutput, this.command);
+      return new AdapterDeath(how, isHang, readLastWords(shown), readLastWords(this.#errorOutput));
     }
 
     const { hasSibling } = this.options;

@@ -109,7 +109,10 @@ export interface Command {
 }
 
 export const helloSchema = Type.Object({
-  electionTicks: field(createRangeSchema(1, 10_000), "Your _longest_ election timeout, in ticks"),
+  electionTicks: field(
+    createRangeSchema(1, 10_000),
+    "Your _longest_ election timeout, in ticks. Choose a tick so short that the random timeouts spread over several. Members that time out in the same tick collide, which inflates the counts of elections",
+  ),
   network: field(
     networkSchema,
     "What your transport can do. `any` loses, reorders and duplicates messages. `once` never duplicates, which suits calls with replies. `stream` is like TCP: a link keeps its order, and loses messages only when its connection breaks",

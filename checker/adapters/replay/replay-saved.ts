@@ -13,7 +13,11 @@ import {
   findDifference,
   type RunDifference,
 } from "#checker/adapters/failures/differences.ts";
-import { identifySavedRun } from "#checker/adapters/failures/identity.ts";
+import {
+  identifySavedFailure,
+  identifySavedRun,
+  matchesKey,
+} from "#checker/adapters/failures/identity.ts";
 import {
   hasEnoughReplays,
   investigate,
@@ -28,11 +32,7 @@ import type { Replays, SavedRun } from "#checker/adapters/failures/saved-run.ts"
 import { AdapterPool, type AdapterOptions } from "#checker/adapters/protocol/pool.ts";
 import { maxMembers, optionalOps, type Hello } from "#checker/adapters/protocol/schema.ts";
 import { explainMissingProperty } from "#checker/adapters/report/documents.ts";
-import {
-  identifyFailure,
-  propertyNames,
-  type PropertyName,
-} from "#checker/adapters/run/properties.ts";
+import { propertyNames, type PropertyName } from "#checker/adapters/run/properties.ts";
 import type { Run } from "#checker/adapters/run/run.ts";
 import { stepOps, type Schedule } from "#checker/adapters/run/schedule.ts";
 import { removableNames } from "#checker/adapters/search/permission.ts";
@@ -157,9 +157,9 @@ function toSchedule({ setup: { note, ...setup }, steps, recovery }: SavedRun): S
 
 /** Returns the saved failure if a replay has shown it, or else the first other one. */
 function selectFailure(saved: SavedRun, runs: readonly Run[]): Failure | null {
-  const run =
-    runs.find(({ violation }) => violation?.key === identifyFailure(saved)) ??
-    runs.find(({ violation }) => violation !== undefined);
+  const pattern = identifySavedFailure(saved);
+  const failing = runs.filter(({ violation }) => violation !== undefined);
+  const run = failing.find(({ violation }) => matchesKey(pattern, violation!.key)) ?? failing[0];
   if (run === undefined) return null;
   const reproduced = runs.filter(({ violation }) => violation?.key === run.violation!.key).length;
   const replays = { count: runs.length, reproduced };

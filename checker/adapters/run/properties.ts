@@ -41,6 +41,8 @@ export const livenessProperties: readonly PropertyName[] = [
 export class RunViolation extends Error {
   /** Set if the adapter's process has died. */
   death: { readonly isHang: boolean } | undefined;
+  /** What identifies a panic: its variety before the command's arguments were hidden, and where it was thrown. */
+  panic: { readonly rawVariety: string; readonly place: string | undefined } | undefined;
   /** The lines of a panic, or what a process wrote to standard error before it died. */
   errorOutput: readonly string[] | undefined;
 
@@ -58,18 +60,18 @@ export class RunViolation extends Error {
     return livenessProperties.includes(this.property);
   }
 
-  /** Two violations with the same key count as one failure. */
+  /** Two violations with the same key count as one failure. It may hold a secret, so it must not be saved. */
   get key(): string {
-    return identifyFailure(this);
+    const { rawVariety = this.variety, place } = this.panic ?? {};
+    return formatKey(this.property, keepLetters(rawVariety), place);
   }
 }
 
 /** The variety of a panic has an N for each number. Leaving out those and all punctuation makes `[]` equal `[1, 2.5]`. */
-export const identifyFailure = ({
-  property,
-  variety,
-}: Pick<RunViolation, "property" | "variety">) =>
-  `${property} ${variety.replaceAll(/N|\P{L}/gu, "")}`;
+export const keepLetters = (variety: string): string => variety.replaceAll(/N|\P{L}/gu, "");
+
+export const formatKey = (property: PropertyName, letters: string, place = ""): string =>
+  `${property} ${letters} at ${place}`;
 
 /** Reports a violation. It returns only if the user has left the property out. */
 export type Fail = (property: PropertyName, reason: string, variety?: string) => void;

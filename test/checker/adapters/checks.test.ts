@@ -58,6 +58,16 @@ describe("SameLogSameVoters", () => {
     );
   });
 
+  test("a stalled member is judged only once its work is complete", async () => {
+    const halfUpdated: ScriptLine[] = [
+      ["tick at 1", known],
+      ["stall at 2"],
+      ["tick at 2", { ...known, voters: [1] }],
+    ];
+    expect(await judge(...halfUpdated, ["sync at 2", known])).toBeUndefined();
+    expect(await judge(...halfUpdated, ["sync at 2"])).toBe("SameLogSameVoters");
+  });
+
   test("a member must agree with itself after a restart", async () => {
     const { run } = await runScript([
       ["tick at 1", known],
@@ -67,6 +77,16 @@ describe("SameLogSameVoters", () => {
       "with the log up to entry 2 of term 2, member 1 has the voters {1} and the learners {3}, but it had the voters {1, 2} and the learners {3}",
     );
   });
+});
+
+test("a commit without a majority names the limit that allows it", async () => {
+  const script: ScriptLine[] = [
+    ["tick at 2", { term: 1, log: [], commit: 0 }],
+    ["tick at 3", { term: 1, log: [], commit: 0 }],
+    ["tick at 1", { term: 1, log: [1], commit: 1 }],
+  ];
+  expect((await runScript(script)).run.violation?.message).toMatch(/1 of 3 voters.*"own-quorums"/);
+  expect((await runScript(script, { limits: ["own-quorums"] })).run.violation).toBeUndefined();
 });
 
 describe("clients", () => {

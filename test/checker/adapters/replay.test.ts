@@ -1,12 +1,14 @@
 /** `replay` says PASS only if it has tried the failure, and a folder of saved runs is a regression suite. */
 
-import { readFileSync, writeFileSync } from "node:fs";
-import { join } from "node:path";
+import { readdirSync, readFileSync, writeFileSync } from "node:fs";
+import { dirname, join } from "node:path";
 
-import { expect, test, type TestContext } from "vitest";
+import { expect, test, vi, type TestContext } from "vitest";
 
 import type { SavedRun } from "#checker/adapters/failures/saved-run.ts";
+import { trySavedRun } from "#checker/adapters/replay/replay-saved.ts";
 import type { ReplayReport } from "#checker/adapters/report/schema.ts";
+import { Limits } from "#checker/core/explore/limits.ts";
 import { runWithoutDefaults } from "#test/checker/cli/in-process.ts";
 import { spawnQuorate } from "#test/support/processes.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
@@ -165,6 +167,24 @@ slowTest("a run that was saved unshrunk says so, and can be shrunk later", async
   const { results } = await replayAsJson([path, "--shrink"], command);
   expect(readRun(results[0]!.savedAs!)).toMatchObject({ isShrunk: true, steps: { length: 7 } });
   expect(readRun(path).steps).toHaveLength(8);
+});
+
+slowTest("a shrunk run stays so if a limit ends --shrink, and gets no copy", async (context) => {
+  const path = await saveFailure(context, toyCommand("forgets-vote"));
+  const saved = readRun(path);
+  // Shrinking gets a share of the limits, which has run out here.
+  const limits = new Limits();
+  vi.spyOn(limits, "share").mockReturnValue(new Limits({ deadlineMs: 0 }));
+  const command = toyCommand("forgets-vote");
+  const options = { command, limits, maxCallMs: 60_000, skip: [], shrinks: true };
+  expect((await trySavedRun(saved, options)).finding).toMatchObject({
+    failure: { isShrunk: true },
+  });
+
+  const renamed = editRun(context, path, {});
+  const { results } = await replayAsJson([renamed, "--shrink"], command);
+  expect(results[0]).toMatchObject({ answer: "fail" });
+  expect(readdirSync(dirname(renamed))).toStrictEqual(["edited.json"]);
 });
 
 slowTest("a replay waits for an adapter that is paused, and pauses only once", async (context) => {

@@ -18,9 +18,13 @@ const flaws = {
     },
   "both-bugs": (cluster) =>
     flaws["old-bug"](cluster) || (cluster.seed % 4 === 1 && { panic: "another flaw" }),
+  asserts: ({ seed }) => {
+    const name = ["first", "second"][seed % 4];
+    return args.includes(name) && { panic: `Error\n    at ${name} (solo.mjs:${args.length})` };
+  },
   "exits-after-panic": ({ applied }) => applied.length === 1 && { panic: "boom" },
   "tells-in-panic": () => ({ panic: `cannot log in with ${JSON.stringify(args)}` }),
-  "tells-in-death": () => {
+  "tells-in-death": function logIn() {
     throw new Error(`cannot log in with ${args.at(-1).split("=")[1]}`);
   },
 };
