@@ -32,7 +32,7 @@ export async function* readText(chunks: FileChunks): AsyncGenerator<string> {
     yield end === -1 ? text : text.slice(0, end);
     if (end !== -1)
       throw new NotTextError(
-        `not text in ${decoder.encoding.toUpperCase()}, but binary data or another encoding, such as the UTF-16 that PowerShell appends with >>`,
+        `not text in ${decoder.encoding.toUpperCase()}, but binary data or another encoding (PowerShell may write UTF-16 where other programs write UTF-8)`,
       );
   }
   if (decoder !== null) yield decoder.decode();

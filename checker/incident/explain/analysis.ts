@@ -10,13 +10,13 @@
  */
 
 import type { LogHistory } from "#checker/incident/logs/history/history.ts";
-import { listFilteredMembers } from "#checker/incident/logs/history/missing-lines.ts";
 import { resolveTimers, type TimerOptions } from "#checker/incident/logs/history/timers.ts";
 import { formatCountWithNoun } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { chooseOutage } from "./choose-outage.ts";
 import { findPendingDisruptions, type PendingDisruption } from "./disruption.ts";
 import type { FactOf } from "./facts.ts";
+import { hasHoles } from "./holes.ts";
 import { prepareLogs, type Logs } from "./logs.ts";
 import { findLongerStalls } from "./longer-stall.ts";
 import { findOutages, type ExplainedOutage } from "./outages.ts";
@@ -34,7 +34,7 @@ export interface AnalysisOptions extends TimerOptions {
 
 export interface Analysis {
   readonly logs: Logs;
-  /** Whether a filter such as grep has removed lines. Nothing is then concluded from a line's absence. */
+  /** Whether the logs have holes, as after grep. Nothing is then concluded from a line's absence. */
   readonly isFiltered: boolean;
   readonly outages: readonly ExplainedOutage[];
   /** The chosen outage, or null if there is none. */
@@ -51,7 +51,11 @@ export interface Analysis {
 export function analyzeLogs(history: LogHistory, options: AnalysisOptions = {}): Analysis {
   const logs = prepareLogs(history, options);
   // An outage is the absence of lines that name a leader, and a filter may have removed just those.
-  const isFiltered = listFilteredMembers(history.members).length > 0;
+  const isFiltered = hasHoles(history);
+  if (isFiltered && options.outage !== undefined)
+    throw new UsageError(
+      `--outage ${options.outage}: the logs are too incomplete to list outages. Omit the option to see what is missing.`,
+    );
   const outages = isFiltered ? [] : findOutages(logs);
   const outage = selectOutage(outages, options.outage, logs);
 

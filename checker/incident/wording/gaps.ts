@@ -7,13 +7,13 @@ import { compact, takeRightWhile } from "es-toolkit";
 
 import { doOthersKeepLeader } from "#checker/incident/explain/disruption.ts";
 import { lacksLeader, leaderOf } from "#checker/incident/explain/facts.ts";
+import { lacksInfoLevel, listUnexplainedStepDowns } from "#checker/incident/explain/holes.ts";
 import { leaveNoQuorum, type Logs } from "#checker/incident/explain/logs.ts";
 import { findInitialLeader, type Outage } from "#checker/incident/explain/outage.ts";
-import { maxLinesInStep, readFormerLeader } from "#checker/incident/explain/read-facts.ts";
+import { readFormerLeader } from "#checker/incident/explain/read-facts.ts";
 import type { Statement } from "#checker/incident/schema.ts";
 import type {
   LogHistory,
-  MemberHistory,
   RaftLogLine,
   ServerLogEvent,
 } from "#checker/incident/logs/history/history.ts";
@@ -56,10 +56,10 @@ export function listUnreadInput({ sources, skipped, unattributed }: LogHistory):
 
 /** Lists the signs that lines are missing among those that were read. */
 export function listMissingLines(history: LogHistory): Statement[] {
-  const { members, sources, reset } = history;
+  const { members, sources } = history;
   const gaps: Statement[] = [];
 
-  if (reset === null && !showsInfoLevel(history) && !showsOnlyFailedStarts(history)) {
+  if (lacksInfoLevel(history)) {
     const text =
       'etcd logs its elections at the level "info". Apart from its start-up and its errors, no line has that level.';
     gaps.push(citeLines(text, []));
@@ -86,16 +86,6 @@ export function listMissingLines(history: LogHistory): Statement[] {
   if (unsent !== undefined)
     gaps.push(citeLines("The log of this message's sender ends too early.", [unsent]));
   return gaps;
-}
-
-/** A leader steps down for a higher term, for lack of a quorum, or because it was removed. */
-function listUnexplainedStepDowns({ id, raft }: MemberHistory): RaftLogLine[] {
-  const reasons = ["higherTerm", "quorumNotActive", "switchedConfiguration"];
-  const hasReason = (i: number) =>
-    raft
-      .slice(Math.max(0, i - maxLinesInStep), i)
-      .some(({ parsed }) => reasons.includes(parsed.kind));
-  return raft.filter(({ parsed }, i) => readFormerLeader(parsed) === id && !hasReason(i));
 }
 
 /**
@@ -215,26 +205,3 @@ const ownCampaignKinds = [
   "sentVoteRequest",
 ];
 const voteRequestKinds = ["castVote", "rejectedVote", "leaseNotExpired"];
-
-/** A process that exits this soon after its first line has had no election to log. */
-const maxFailedStartMs = 1000;
-
-const showsOnlyFailedStarts = ({ members }: LogHistory): boolean =>
-  members.length > 0 && members.every(hasOnlyFailedToStart);
-
-function hasOnlyFailedToStart({ raft, server, processes }: MemberHistory): boolean {
-  if (raft.length > 0) return false;
-  return [...Map.groupBy(server, ({ process }) => process)].every(([process, lines]) => {
-    const { begins, end } = processes[process]!;
-    const runMs = (lines.at(-1)!.timestamp?.ms ?? Infinity) - (lines[0]!.timestamp?.ms ?? 0);
-    return begins && end === "panic" && runMs <= maxFailedStartMs;
-  });
-}
-
-/** The lines that Raft logs as warnings. */
-const warningKinds = ["quorumNotActive", "tickMissed", "changeNotApplied", "notPromotable"];
-
-/** The journal keeps the level apart from the line, so Raft's own lines count too. */
-const showsInfoLevel = ({ sources, members }: LogHistory): boolean =>
-  sources.some(({ hasInfoLevel }) => hasInfoLevel) ||
-  members.some(({ raft }) => raft.some(({ parsed }) => !warningKinds.includes(parsed.kind)));

@@ -10,6 +10,7 @@
 
 import { compact, uniqBy } from "es-toolkit";
 
+import type { Analysis } from "#checker/incident/explain/analysis.ts";
 import type { Logs } from "#checker/incident/explain/logs.ts";
 import type { LogViolation } from "#checker/incident/invariants/violations.ts";
 import type { Statement } from "#checker/incident/schema.ts";
@@ -22,10 +23,14 @@ export const recoveryGuideLink = {
   url: "https://etcd.io/docs/v3.6/op-guide/recovery/",
 };
 
-export const listUnexplained = (logs: Logs, violations: readonly LogViolation[]): Statement[] => [
+/** A removal is routine, unless there is an outage that it may have caused. */
+export const listUnexplained = (
+  { logs, outages }: Pick<Analysis, "logs" | "outages">,
+  violations: readonly LogViolation[],
+): Statement[] => [
   ...quoteReset(logs.history),
   ...quoteProblems(logs.history),
-  ...quoteRemovals(logs),
+  ...(outages.length > 0 ? quoteRemovals(logs) : []),
   ...quoteConflict(violations),
 ];
 
@@ -43,7 +48,7 @@ function quoteProblems({ sources }: LogHistory): Statement[] {
   return [...byText].map(([text, lines]) => citeLines(text, lines));
 }
 
-function quoteRemovals({ history, nameOf }: Logs): Statement[] {
+export function quoteRemovals({ history, nameOf }: Logs): Statement[] {
   const removals = history.members.flatMap((member) =>
     member.server.flatMap((line) => {
       const { event } = line;

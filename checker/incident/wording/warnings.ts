@@ -1,7 +1,7 @@
 /**
- * Words what an operator should know besides the outage: a disruption that is yet to come, a crash loop,
- * and each stall and lost connection that the rest of the answer leaves out. `grep` would find those, so we
- * must not hide them.
+ * Words what an operator should know besides the outage: a disruption that is yet to come, a routine
+ * removal, a crash loop, and each stall and lost connection that the rest of the answer leaves out.
+ * `grep` would find those, so we must not hide them.
  */
 
 import { intersection, minBy, uniq, uniqBy } from "es-toolkit";
@@ -32,10 +32,11 @@ import {
   formatStall,
   formatTime,
 } from "./statement.ts";
+import { quoteRemovals } from "./unexplained.ts";
 
 /** @param told - The other statements of the answer. */
 export function listWarnings(analysis: Analysis, told: readonly Statement[]): Statement[] {
-  const { pending, outage, longerStalls, logs } = analysis;
+  const { pending, outages, outage, longerStalls, logs } = analysis;
   const citedLines = new Set(told.flatMap(({ lines }) => lines.map(identifyLocation)));
   const isCited = (line: SourceLocation) => citedLines.has(identifyLocation(line));
   const aroundOutage = new Set(outage === null ? [] : listReportsAround(outage, logs));
@@ -49,6 +50,7 @@ export function listWarnings(analysis: Analysis, told: readonly Statement[]): St
   const losses = listLosses(logs).filter(({ reports }) => !reports.some(isTold));
   return [
     ...pending.map(describePendingDisruption),
+    ...(outages.length === 0 ? quoteRemovals(logs) : []),
     ...logs.history.members.flatMap(describeCrashLoop),
     ...describeStalls([...longerStalls, ...otherStalls]).filter(
       ({ lines }) => !lines.some(isCited),

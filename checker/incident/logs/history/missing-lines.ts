@@ -26,6 +26,7 @@ const kindsByTopic = {
   wins: ["becameLeader", "electedLeader"],
   leaders: ["electedLeader", "changedLeader"],
   tallies: ["tally"],
+  starts: ["newRaft"],
   higherTerms: ["higherTerm", "quorumNotActive", "newRaft"],
 } as const satisfies Record<string, readonly LineKind[]>;
 
@@ -111,8 +112,24 @@ function lacksTopic(member: MemberHistory): boolean {
     if (after !== undefined && (i < raft.length - 1 || outlastsLastStep(member)))
       expected.add(after);
   }
+  if (showsStart(member)) expected.add("starts");
 
   return [...expected].some((topic) => !hasLineOfKind(member, ...kindsByTopic[topic]));
+}
+
+/** Only at a start does a member become a follower at term 0, or at a term in which it already is one. */
+function showsStart({ raft }: MemberHistory): boolean {
+  let followerTerm = 0;
+  // The last line may be the end of an excerpt.
+  for (const [i, { parsed, location, followsDroppedLines }] of raft.slice(0, -1).entries()) {
+    const mayFollowHole = followsDroppedLines || location.file !== raft[i - 1]?.location.file;
+    if (mayFollowHole || (parsed.kind.startsWith("became") && parsed.kind !== "becameFollower"))
+      followerTerm = 0;
+    if (parsed.kind !== "becameFollower") continue;
+    if (parsed.fields.term === followerTerm) return true;
+    followerTerm = parsed.fields.term;
+  }
+  return false;
 }
 
 /** Returns 0 unless the log has the beginning of a campaign, and so all of its requests. */

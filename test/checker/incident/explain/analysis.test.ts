@@ -9,6 +9,7 @@ import { readLogs } from "#checker/incident/logs/parse/read-logs.ts";
 
 const read = (...steps: Step[]) => readLogs(writeLogs(...steps));
 const lead = (term: number) => [
+  `$ became candidate at term ${term}`,
   `$ received MsgVoteResp from $ at term ${term}`,
   `$ became leader at term ${term}`,
   `raft.node: $ elected leader $ at term ${term}`,
@@ -50,7 +51,7 @@ test("a disruption is pending after an outage that is over, unless the cluster w
   const history = await read(
     campaign(1, "c", 3),
     campaign(1, "b", 3),
-    [2, "b", lead(3)],
+    [2, "b", lead(3).slice(1)],
     campaign(3, "c", 4),
   );
   expect(analyzeLogs(history).pending).toMatchObject([{ member: "c" }]);
@@ -85,14 +86,14 @@ test("the analysis blames the settings of the chosen outage", async () => {
   expect(analyzeLogs(history).differences).toMatchObject([{ kind: "mixedPreVote" }]);
 });
 
-const campaignOfTwo = [candidate(4), request(2, 9), ...lead(4)];
+const campaignOfTwo = [candidate(4), request(2, 9), ...lead(4).slice(1)];
 
 test.for<[string, string[], string]>([
   ["a campaign after a removal", ["removed member $c from cluster 5f", ...campaignOfTwo], "ab"],
   ["a campaign after another event", ["peer $c became inactive", ...campaignOfTwo], "abc"],
   [
     "a campaign among as many others",
-    [candidate(4), request(2, 9), request(2, 9).replace("$b", "d".repeat(16)), ...lead(4)],
+    [candidate(4), request(2, 9), request(2, 9).replace("$b", "d".repeat(16)), ...lead(4).slice(1)],
     "abd",
   ],
   ["a shorter configuration", start(3).map((line) => line.replace(",$c", "")), "ab"],
@@ -125,7 +126,10 @@ test.for<[string, object, number]>([
   ["both options", { heartbeatInterval: 200, electionTick: 7 }, 1400],
   ["one option", { heartbeatInterval: 100 }, 1500],
 ])("the election timeout: %s", async ([, options, expected]) => {
-  const logs = prepareLogs(await read([0, "a", ["election = 1500ms", ...lead(2)]]), options);
+  const logs = prepareLogs(
+    await read([0, "a", ["election = 1500ms", ...lead(2).slice(1)]]),
+    options,
+  );
   expect(logs.facts.map(logs.timeoutMsOf)).toEqual([expected]);
 });
 

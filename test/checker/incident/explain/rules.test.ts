@@ -163,7 +163,12 @@ describe("causes", () => {
   test.for([[["a.log", "b.log"]], [["a.log"]]])(
     "in only %s, the disruptor's log is asked for",
     async ([files]) => {
-      const logs = writeLogs(...bootstrap, ...rejoin, ...elect(15, "a", 6, "b"));
+      const logs = writeLogs(
+        ...bootstrap,
+        ...rejoin,
+        [14.5, "b", hear("MsgVote", "c", 2, 5)],
+        ...elect(15, "a", 6, "b"),
+      );
       const { fixes, circumstances } = await explainLogs(
         logs.filter(({ name }) => files!.includes(name)),
       );
@@ -261,7 +266,7 @@ describe("causes", () => {
   });
 
   test("so does one whose only campaign is far ahead of its last entry", async () => {
-    const { warnings } = await explain(campaign(10, "c", 947));
+    const { warnings } = await explainLogs(writeLogs(campaign(10, "c", 947)));
     expect(warnings[0]!.text).toMatch(
       /^c runs without PreVote, and has reached term 947, although its last entry is of term 1\./,
     );
@@ -355,7 +360,10 @@ describe("more than an election problem", () => {
     [["alarm NOSPACE raised by peer 1"], 'etcd warned: "alarm NOSPACE raised by peer 1"'],
     [start(0), "c started again without its data"],
     [["$ became leader at term 2"], "These lines conflict with Raft"],
-    [["removed member $b from cluster 5f"], "b was removed from the cluster"],
+    [
+      ["removed member $b from cluster 5f", ...campaign(10, "c", 3)[2]],
+      "b was removed from the cluster",
+    ],
   ] as const)("%s is quoted", async ([lines, text]) => {
     const report = await explain([10, "c", lines]);
     expect(report.title).toBe("etcd 3.4.23: these logs show more than an election problem.");

@@ -1,5 +1,8 @@
 /** Tests the answers on real logs that were cut as operators cut them, and on their nearest whole ones. */
 
+import { readFileSync } from "node:fs";
+import { gunzipSync } from "node:zlib";
+
 import { sortBy } from "es-toolkit";
 import { expect, test } from "vitest";
 
@@ -10,7 +13,7 @@ import { readCorpus } from "#test/tools/incidents/corpus.ts";
 import type { RecordedLogFile } from "#test/tools/incidents/recording.ts";
 import { scoreInput } from "#test/tools/incidents/score.ts";
 import { joinIntoLog, splitIntoTimedLines } from "#test/tools/incidents/timed-lines.ts";
-import { writeLogs } from "#test/checker/incident/script.ts";
+import { campaign, hear, stop, writeLogs } from "#test/checker/incident/script.ts";
 import { readLogs } from "#checker/incident/logs/parse/read-logs.ts";
 
 const validateSituation = async (name: string) => validateLogs(await readLogs(findSituation(name)));
@@ -64,6 +67,45 @@ test.for([
   expect(report).toMatchObject({ outages: [], story: [], lastFacts: [], fixes: [] });
   expect(report.title).toContain("too incomplete");
   expect(report.gaps[0]!.text).toMatch(/^A filter has removed lines/);
+});
+
+test.for([
+  ["MsgAppResp", /^A term jumps/],
+  ["newRaft", /^A filter has removed lines/],
+  [" I | ", /no line has that level/],
+] as const)(
+  "after grep -vF '%s', a livelock has no outage to list or choose",
+  async ([word, gap]) => {
+    const whole = ["mn-0", "mn-1", "sn-2"].map((name) => {
+      const url = new URL(`../reproduction/rejoins/livelock-13.1s/${name}.log.gz`, import.meta.url);
+      return { name: `${name}.log`, text: String(gunzipSync(readFileSync(url))) };
+    });
+    const logs = grep(whole, (line) => !line.includes(word));
+    const report = await explainLogs(logs);
+    expect(report).toMatchObject({ outages: [], story: [], lastFacts: [], fixes: [] });
+    expect(report.gaps[0]!.text).toMatch(gap);
+    await expect(explainLogs(logs, { outage: 1 })).rejects.toThrow(
+      "too incomplete to list outages",
+    );
+  },
+);
+
+test("a cut line may be the one that names a leader", async () => {
+  const cut = [11, "c", ["raft.node: $ elected leader $a at"]] as const;
+  const { outages, gaps } = await explainLogs(
+    writeLogs(campaign(10, "c", 3), cut, [12, "c", stop]),
+  );
+  expect([outages, gaps.at(-1)!.text]).toEqual([[], expect.stringContaining("has cut lines")]);
+});
+
+test("a follower that becomes one again in its term shows a filtered restart", async () => {
+  const logs = writeLogs(
+    [1, "c", hear("MsgHeartbeat", "a", 2, 3)],
+    [9, "c", ["$ became follower at term 3"]],
+    campaign(10, "c", 4),
+  );
+  const { outages, gaps } = await explainLogs(logs);
+  expect([outages, gaps[0]!.text]).toEqual([[], "A filter has removed lines of c."]);
 });
 
 test("a single campaign without its votes shows a filter, if the log goes on", async () => {

@@ -7,7 +7,7 @@ import { expect, test } from "vitest";
 import { createLocalExecutor } from "#checker/check/executors/this-thread.ts";
 import { formatExplanation } from "#checker/cli/output/incident-screen.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
-import { compareRemedies, explainIncident } from "#checker/incident/incident.ts";
+import { compareRemedies, explainIncident, judgeIncident } from "#checker/incident/incident.ts";
 import { listRemedies } from "#checker/incident/remedies/list-remedies.ts";
 import { renderReportFiles } from "#checker/incident/report/files.tsx";
 import { listCauses } from "#checker/incident/wording/explanation.ts";
@@ -114,10 +114,11 @@ test("one time does not stand for reports that are half a minute apart", async (
   );
 });
 
-test("a replacement is quoted with a link, and without an order to stop writes", async () => {
-  const screen = formatExplanation(await explainLogs(findSituation("healthy-replacement")));
-  expect(screen).toMatch(/cp2 was removed.*etcd\.io/s);
-  expect(screen).not.toMatch(/writes|Missing|Warning/);
+test("a replacement without an outage is mentioned, and raises no alarm", async () => {
+  const report = await explainLogs(findSituation("healthy-replacement"));
+  expect(report.warnings.map(({ text }) => text)).toEqual(["cp2 was removed from the cluster."]);
+  expect(formatExplanation(report)).not.toMatch(/writes|Missing|Not explained|etcd\.io/);
+  expect(judgeIncident(report)).toBe("pass");
 });
 
 test("an outage whose elections were not searched is not said to have none", async () => {

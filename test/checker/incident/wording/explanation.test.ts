@@ -5,7 +5,7 @@ import { expect, test, vi } from "vitest";
 import type { Analysis } from "#checker/incident/explain/analysis.ts";
 import { findPendingDisruptions } from "#checker/incident/explain/disruption.ts";
 import type { MatchResult } from "#checker/incident/explain/match.ts";
-import { findOutages } from "#checker/incident/explain/outages.ts";
+import { findOutages, type ExplainedOutage } from "#checker/incident/explain/outages.ts";
 import * as settings from "#checker/incident/explain/settings.ts";
 import * as invariants from "#checker/incident/invariants/log-invariants.ts";
 import {
@@ -444,9 +444,12 @@ test.for<[string, object, RegExp]>([
     violations: [],
     doubt: null,
   });
-  expect(listUnexplained(analyze(calm, history).logs, []).map(showWithLines).join(" ")).toMatch(
-    expected,
-  );
+  const { logs } = analyze(calm, history);
+  expect(
+    listUnexplained({ logs, outages: [{} as ExplainedOutage] }, [])
+      .map(showWithLines)
+      .join(" "),
+  ).toMatch(expected);
 });
 
 test.for<[string, string[], string[], string[]]>([

@@ -394,7 +394,8 @@ test("no text, quote or file name can control the terminal", () => {
 test.for<[string, number[], string]>([
   ["one second", [9000, 9900], "00:00:09"],
   ["one minute", [9000, 10_000, 14_000], "00:00:09-14"],
-  ["two minutes", [9000, 74_000], "00:00:09"],
+  ["two minutes", [9000, 74_000], "00:00:09-00:01:14"],
+  ["midnight", [86_399_000, 86_401_000], "23:59:59-00:00:01"],
   ["a clock that is behind", [9000, 8000], "00:00:09"],
 ])("time range: %s", ([, times, expected]) => {
   const logs = parseTimeline(times.map((ms) => `${ms} a failed`).join("; "));

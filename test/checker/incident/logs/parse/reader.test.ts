@@ -109,7 +109,9 @@ test.for([
   ["UTF-8", toUtf16(`\ufeff${twoLines}`), twoLines, "UTF-16LE"],
 ] as const)("refuses a log that goes on in %s", async ([, start, rest, encoding]) => {
   await expect(readHistoryFromTexts({ "a.log": concatenate(start, rest) })).rejects.toThrow(
-    new RegExp(`a\\.log:\\d: what follows is not text in ${encoding},`),
+    new RegExp(
+      `a\\.log:\\d: what follows is not text in ${encoding}, but binary data or another encoding \\(`,
+    ),
   );
 });
 
