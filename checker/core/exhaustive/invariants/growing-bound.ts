@@ -10,8 +10,15 @@
 import { partition } from "es-toolkit";
 
 import { overrideSearchConfig } from "#model/cluster/config.ts";
-import { hasReason, isViolated, weaken, type Finding } from "#checker/core/findings/finding.ts";
+import {
+  hasReason,
+  isViolated,
+  listReasons,
+  weaken,
+  type Finding,
+} from "#checker/core/findings/finding.ts";
 import type { MethodOutcome } from "#checker/core/findings/method.ts";
+import type { Reason } from "#checker/core/findings/reasons.ts";
 import type { InvariantRequest } from "./request.ts";
 
 /** The state limit of a search beyond the first bound, unless the user sets one. It takes seconds. */
@@ -34,7 +41,8 @@ export async function searchWithGrowingBound(
 
   const candidates = outcome.findings.filter(({ verdict }) => verdict === "holds");
   const proof = candidates.length > 0 ? await prove?.(narrowTo(candidates, request)) : undefined;
-  if (!proof?.findings.length) return await searchBeyondBound(request, search, outcome);
+  if (!proof?.findings.length)
+    return explainStoppedProof(await searchBeyondBound(request, search, outcome), proof);
 
   const isProved = ({ property }: Finding) =>
     proof.findings.some((each) => each.property === property);
@@ -44,6 +52,17 @@ export async function searchWithGrowingBound(
     findings: [...proved, ...rest.findings],
     searches: [...proof.searches, ...rest.searches],
   };
+}
+
+/** Without this, a user would look for the cause in the invariant, and not in the size of the scenario. */
+function explainStoppedProof(outcome: MethodOutcome, proof?: MethodOutcome): MethodOutcome {
+  const stopped = proof?.searches.find(({ stopReason }) => stopReason === "states");
+  if (stopped === undefined) return outcome;
+
+  const explain = (reason: Reason): Reason =>
+    reason.kind === "moreCampaigns" ? { ...reason, gaveUpAt: stopped.states } : reason;
+  const findings = outcome.findings.map((each) => weaken(each, listReasons(each).map(explain)));
+  return { ...outcome, findings };
 }
 
 /** @param outcome - That of the request's own bound, which some execution has reached. */

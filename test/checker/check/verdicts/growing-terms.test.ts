@@ -5,7 +5,8 @@ import { expect, test } from "vitest";
 
 import { ignore, stepDown, type VariantModule } from "#checker/api.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
-import { hasReason } from "#checker/core/findings/finding.ts";
+import { hasReason, listReasons } from "#checker/core/findings/finding.ts";
+import { describeReason } from "#checker/core/findings/reasons.ts";
 import type { UserProperty } from "#checker/core/properties/user-code/user-property.ts";
 import type { MemberView } from "#checker/core/properties/user-code/views.ts";
 import { toVariant, type ModelConfig } from "#checker/library/arguments.ts";
@@ -96,6 +97,15 @@ slowTest("an invariant that only compares terms is decided", async () => {
     "violated",
   );
 });
+
+extendedTest(
+  "if the search for any number of campaigns is too large, the reason says so",
+  async () => {
+    const always = forbid(() => false);
+    const [reason] = listReasons(await decide({ variant: "etcd-3.1.4" }, always, 90_000));
+    expect(describeReason(reason!)).toMatch(/any number of them gave up at 9\d,\d{3} states/);
+  },
+);
 
 /** Each leader resigns at its first tick, so the logs grow with the terms. */
 const resigning: ModelConfig = {
