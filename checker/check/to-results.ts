@@ -7,7 +7,12 @@ import type { CheckedModel } from "#checker/core/check-model.ts";
 import { noteAskedSettings } from "#checker/core/exhaustive/traces/asked-settings.ts";
 import { isResourceLimit } from "#checker/core/explore/limits.ts";
 import type { Conclusion } from "#checker/core/findings/conclusion.ts";
-import { isViolated, listReasons, type Finding } from "#checker/core/findings/finding.ts";
+import {
+  hasReason,
+  isViolated,
+  listReasons,
+  type Finding,
+} from "#checker/core/findings/finding.ts";
 import { pickPanic, type MethodRun } from "#checker/core/findings/method.ts";
 import { describeReason, type Reason } from "#checker/core/findings/reasons.ts";
 import { eventuallyStableLeader } from "#checker/core/properties/progress-properties.ts";
@@ -69,7 +74,11 @@ function explainDecision(
   conclusion: Conclusion,
 ): Decision & Pick<ResultEvidence, "growth"> {
   const decision = decideVerdict(task, conclusion, (reason) => describeWithAdvice(reason, task));
-  const growth = conclusion.run?.searches.find((search) => search.growth)?.growth;
+  // Renumbering hides that a leader keeps appending, but no amount of time shows that it then commits a write.
+  const appends = decision.cause === "time" && hasReason(conclusion.finding, "ownEntries");
+  const growth = appends
+    ? "the logs"
+    : conclusion.run?.searches.find((each) => each.growth)?.growth;
   const isOpen = decision.verdict === "unknown" || decision.verdict === "none found";
   if (growth === undefined || !isOpen || decision.cause === "suspicion") return decision;
   return { ...decision, reason: `${decision.reason}, while ${growth} kept growing`, growth };

@@ -571,6 +571,17 @@ test("a result has the estimate of its finding", () => {
   expect(toResults(buildTask(), { conclusions, runs }, undefined)).toMatchObject([{ recovery }]);
 });
 
+test("more time is not advised for a write under a leader that appends entries of its own", () => {
+  function advise(reason: Reason) {
+    const runs = [{ ...buildRun([unknown(write, reason)]), stopReason: "time" as const }];
+    const conclusions = drawConclusions([findProperty(write)!], runs, false);
+    const results = toResults(buildTask(asking(write)), { conclusions, runs }, undefined);
+    return chooseHint(buildRow(results));
+  }
+  expect(advise(shortfall)).toContain("Raise --max-seconds");
+  expect(advise({ kind: "ownEntries" })).toMatch(/^While the logs grow/);
+});
+
 // A task that did not run to its end
 
 specify(
