@@ -8,6 +8,7 @@ import { describeBug, listFoundBugs } from "./known-bugs.ts";
 import { isAboutOneScenario, type Question } from "./question.ts";
 import type { Result, Row } from "./result.ts";
 import { toRowOfNew } from "./rollout/plan-rollout.ts";
+import { laggingVoterId } from "./suite/faults/elections.ts";
 import type { Task } from "./task.ts";
 
 const wholeCheck = { kind: "wholeCheck", id: "whole-check", where: "in the whole check" } as const;
@@ -23,13 +24,16 @@ export function assessWholeCheck(row: Row, tasks: readonly Task[]): Result[] {
   return gaps.map((gap) => ({ search: wholeCheck, ...gap }));
 }
 
-/** Safety may hold with the long lag although the search for a livelock has given up there, or the reverse. */
+/**
+ * Safety may hold with the long lag although the search for a livelock has given up there, or the reverse. And the
+ * election with a lagging voter is searched only for a livelock.
+ */
 function markGlimpses(results: readonly Result[], tasks: readonly Task[]): Result[] {
   const fallbacks = tasks.filter(({ scope }) => scope.kind === "scenario");
   const hasGivenWay = ({ search, property, verdict }: Result): boolean =>
     verdict === "none found" &&
     fallbacks.some((task) => task.unlessProved === search.id && task.properties.includes(property));
-  const ids = results.filter(hasGivenWay).map(({ search }) => search.id);
+  const ids = [laggingVoterId, ...results.filter(hasGivenWay).map(({ search }) => search.id)];
 
   return results.map((result) =>
     result.coverage !== undefined && ids.includes(result.search.id)

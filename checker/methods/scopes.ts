@@ -31,6 +31,8 @@ export interface ScenarioScope {
    * those out, so it can then be refuted, but not shown to hold.
    */
   readonly isLarge?: boolean;
+  /** Whether progress gets only the exhaustive search, because the other methods have no limit on states. */
+  readonly isBrief?: boolean;
   /** How many entries a log may gain, should safety have to be proved. Default: as the proof chooses. */
   readonly maxNewEntries?: number;
 }

@@ -33,7 +33,6 @@ import {
 } from "#model/cluster/scenarios/scenarios.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import { findDeclaredTiming } from "#model/cluster/timers/timing.ts";
-import { modelsMembership } from "#model/cluster/variants/borrowed-rules.ts";
 import { mayLoseWrites } from "#model/raft/disk.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
@@ -371,13 +370,12 @@ export const faultsThenRecovery =
     ];
   };
 
-/** The same in a cluster of one. A variant with membership changes gets its sole voters from those. */
+/** The same in a cluster of one, which a module can tell from a sole voter with other members. */
 export const recoveryOfOne =
   (sample: Sample): SearchLister =>
   (question) => {
     const { variant, options } = question;
-    if (modelsMembership(variant) || options.members !== undefined || !allowsSize(variant, 1))
-      return [];
+    if (options.members !== undefined || !allowsSize(variant, 1)) return [];
     return faultsThenRecovery(sample)(question).map(({ scope, ...search }) => ({
       ...search,
       scope: { ...(scope as SampleScope), sizes: [1] },

@@ -18,7 +18,7 @@ import { supports } from "#model/cluster/variants/unsupported.ts";
 import { mayLoseWrites } from "#model/raft/disk.ts";
 import { allowsJointChanges, hasLease } from "#model/raft/rules.ts";
 import { listAllowedSizes, usualSize } from "./allowed-clusters.ts";
-import { anyCrashes, memberDown, splitVotes, tiedVotes } from "./faults/elections.ts";
+import { anyCrashes, laggingVoter, memberDown, splitVotes, tiedVotes } from "./faults/elections.ts";
 import { firstTarget, hasLargeCluster, otherTargets } from "./faults/fault.ts";
 import { deafLeader, followerDisrupts, followerReturns } from "./faults/links.ts";
 import { jointRemoval, leaderLeaves, soleVoter } from "./faults/membership.ts";
@@ -217,6 +217,7 @@ const releaseFallbacks: readonly SuiteLine[] = [
   [splitVotes,                                 [stable],                  unlessLive(attempt)],
   [tiedVotes,                                  [stable],                  unlessLive(attempt)],
   [leaderLeaves,                               [stable],                  unlessLive(attempt)],
+  [laggingVoter,                               [stable],                  unlessLive(attempt)],
   [when(keepsLeader, followerReturns),         ["StepDowns:0"],           unlessLive(attempt)],
   [unless(keepsLeader, followerDisrupts),      [stable],                  unlessLive(attempt)],
   [generatedStarts("first"),                   [stable, commits],         unlessLive(attempt)],
@@ -261,6 +262,7 @@ const quickSuite: readonly SuiteLine[] = [
   [when(maySendSnapshot, snapshotOverLeftovers),     [safety, catchesUp],       attempt],
   [soleVoter,                                        [safety, reads],           attempt],
   [soleRecovery,                                     [recovers],                attempt],
+  [laggingVoter,                                     [stable],                  attempt],
   [memberDown,                                       [own],                     attempt],
   [anyCrashes,                                       [own],                     attempt],
   [largeShortRejoin,                                 [commits],                 required],

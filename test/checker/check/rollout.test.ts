@@ -162,7 +162,7 @@ test("the screen of a PASS answers the operator's questions", async () => {
       Halfway     Each mixture that the search reaches keeps its leader unless something fails. To reach them, it restarts any one member and then perhaps a follower, and may transfer the leadership once. A crash or an early timeout can lead to other mixtures. This covers every interleaving with 3 members, an election timeout of 5 ticks, instant messages and no client writes. The mixtures also keep their leader with etcd's default timeout of 10 ticks. A short search with a timeout of 5 ticks found no write that a healthy mixture fails to commit. Livelocks after a fault are not checked, because etcd-3.4 does not have PreVote. Recovery was possible in every state tried, but its time is not checked.
       Afterwards  The plain check of etcd-3.4+prevote finds no violation.
 
-    Checked  42,000 states and steps in 1 ms. --verbose lists all bounds."
+    Checked  43,000 states and steps in 1 ms. --verbose lists all bounds."
   `);
 });
 

@@ -9,6 +9,7 @@ import { quorumSize } from "#model/raft/quorum.ts";
 import { formatList } from "#traces/util/format.ts";
 import {
   createScenario,
+  excuseExclusion,
   first,
   forEachTarget,
   listDefaultNames,
@@ -39,6 +40,41 @@ export const splitVotes = forEachTarget(third, (target, members) =>
     isLarge: true,
   })),
 );
+
+export const laggingVoterId = "lagging-voter";
+
+/**
+ * An election needs the vote of a member that is as far behind as in rejoin. A livelock there has few states. The
+ * limit is for modules that cross the lag entry by entry once they have a leader.
+ */
+export const laggingVoter: SearchLister = (question) =>
+  searchFirstAllowed(question, [usualSize], (members) => {
+    if (members.length < usualSize) return null;
+    return defineOutage(third, members, (down) => ({
+      id: laggingVoterId,
+      where: `if ${describeOutage(down)} and a follower is far behind`,
+      starts: without(members, ...down)
+        .toReversed()
+        .map((laggard) => createLaggingVoter(laggard, down, members)),
+      isLarge: true,
+    }));
+  }).map((search) => ({
+    ...excuseExclusion(search),
+    scope: { kind: "scenario", isBrief: true },
+    maxStates: 3000,
+    // Such a module can also defeat the renumbering of indexes, which says nothing about its elections.
+    tolerates: ["notNormalized", "spuriousPath", "timelessCycle"],
+  }));
+
+function createLaggingVoter(laggard: string, down: MemberNames, members: MemberNames): Scenario {
+  const last = 1035;
+  const upToDate = { log: [{ term: 1, last }], commit: last };
+  const description = `The leader has crashed while ${laggard} is far behind: ${describeOutage(down)}.`;
+  return createScenario({ name: "lagging-voter", description }, members, (name) => {
+    if (down.includes(name)) return { ...upToDate, condition: "down" };
+    return { ...(name !== laggard && upToDate), lead: down[0]! };
+  });
+}
 
 /** Only a majority keeps running, because each further member multiplies the states. The target comes first. */
 function defineOutage(

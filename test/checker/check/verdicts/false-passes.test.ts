@@ -40,6 +40,8 @@ slowTest.for([
   ["cowsql-458be3d", "transfer/after-loss", "NoTransferTimeoutOrStaleTarget"],
   ["cowsql-af243f8", "old-snapshot", "StateMachineSafety"],
   ["silent-commit", "leader-leaves", "EventuallyStableLeader"],
+  ["ignores-far-candidate", "lagging-voter", "EventuallyStableLeader"],
+  ["sole-drops-writes", "after-faults/7", "EventuallyRecovers"],
   ["jraft-1109", "sole-voter", "LinearizableReads"],
   ["sole-voter-commits-early", "sole-voter", "LeaderCompleteness"],
 ] as const)("%s fails a quick check in %s, which etcd passes", async ([name, search, property]) => {
@@ -75,6 +77,15 @@ slowTest("the reads of a sole voter do not show that reads hold", async () => {
   const ofReads = results.filter(({ property }) => property === "LinearizableReads");
   expect(ofReads.map(({ verdict }) => verdict)).toEqual(["none found"]);
 });
+
+slowTest.for(["one-entry", "throttle"])(
+  "%s crosses a lag entry by entry, and passes the election with a lagging voter",
+  async (name) => {
+    const { verdict, results } = await runSearch(findCase(name), "lagging-voter");
+    expect(verdict).toBe("pass");
+    expect(results).toMatchObject([{ method: "exact-progress" }]);
+  },
+);
 
 test("a design may exclude the states in which a snapshot meets leftover entries", () => {
   const witness = join(repositoryRoot, "checker/examples/variants/witness-design.variant.ts");
