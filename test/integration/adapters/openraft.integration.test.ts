@@ -39,8 +39,8 @@ const timeOut = Array<Command>(16).fill(["tick"]);
 
 extendedTest("only a tick moves the clock", () => {
   const reads = Array.from({ length: 1000 }, (_, i): Command => ["read", i + 1]);
-  expect(ask(1, ...reads)).toMatchObject({ leader: false, unknown: [1000] });
-  expect(ask(1, ...timeOut)).toMatchObject({ leader: true });
+  expect(ask(3, ...reads)).toMatchObject({ candidate: false, unknown: [1000] });
+  expect(ask(3, ...timeOut)).toMatchObject({ candidate: true });
 });
 
 extendedTest("a stalled member lists its job, which can finish or be lost", () => {
@@ -64,10 +64,11 @@ extendedTest("a short search of the library as released finds no violation", asy
 
 extendedTest.for(undoneOpenraftFixes)(
   "the default search finds $name",
-  async ({ name }, context) => {
+  async ({ name, violates }, context) => {
     const options = { seed: getTestSeed(context), steps: 1_000_000 };
     const { failures } = await searchCommand(["env", `BUG=${name}`, build()], options);
-    expect(failures.some(isConfirmed)).toBe(true);
+    const confirmed = failures.filter(isConfirmed);
+    expect(confirmed.map(({ run }) => run.violation!.property)).toStrictEqual([violates]);
   },
 );
 

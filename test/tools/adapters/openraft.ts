@@ -9,6 +9,7 @@ import { repositoryRoot } from "#test/support/repository.ts";
 interface UndoneFix {
   /** It ends in the commit of the fix. */
   readonly name: string;
+  readonly violates: string;
   readonly file: string;
   /** The beginning of the line before which `effect` goes. */
   readonly place: string;
@@ -19,6 +20,7 @@ export const undoneOpenraftFixes: readonly UndoneFix[] = [
   {
     // A restarted leader goes on in its term, although it may have lost an entry that a follower has.
     name: "leader-resumes-401ea02d3",
+    violates: "StateMachineSafety",
     file: "src/engine/engine_impl.rs",
     place: "let was_leader =",
     effect: `if self.state.is_leader(&self.config.id) {
@@ -28,6 +30,7 @@ export const undoneOpenraftFixes: readonly UndoneFix[] = [
   {
     // A voter whose removal is uncommitted does not campaign, although it may have the longest log.
     name: "leaver-never-campaigns-018c2ec9b",
+    violates: "EventuallyRecovers",
     file: "src/raft_state/membership_state/mod.rs",
     place: "self.effective.is_campaigner(id) ||",
     effect: "return self.effective.is_campaigner(id);",
