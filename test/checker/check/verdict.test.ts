@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 
-import { type Coverage } from "#checker/answer/coverage.ts";
+import type { Coverage } from "#checker/answer/coverage.ts";
 import {
   decideOmission,
   decideVerdict,
