@@ -1,4 +1,4 @@
-import { isMessage, lastEntry, update } from "quorate";
+import { isMessage, lastEntry } from "quorate";
 // A voter takes over the term of a pre-candidate that is more than 1,000 entries behind.
 export const variant = {
   extends: "etcd-3.6",
