@@ -10,7 +10,7 @@ import { attempt, uniq, without } from "es-toolkit";
 import type { GivenRule } from "#checker/answer/gaps.ts";
 import { listChangedRules } from "#checker/core/variant-steps/base-rules.ts";
 import { findBypassedRule, listRulesOfStep } from "#checker/methods/sampling/bypassed-rules.ts";
-import type { SampleScope } from "#checker/methods/scopes.ts";
+import { getScopeTraits, type SampleScope } from "#checker/methods/scopes.ts";
 import { findMissingOccasion, findUnsupportedOccasion } from "#checker/options/idle-rules.ts";
 import { findRuleOfSuffix } from "#checker/options/suffixes.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
@@ -61,7 +61,7 @@ export function rejectUnsupportedSuffixes({ variant }: Question): void {
 
 /** Lists the user's rules, if the tasks are all about single scenarios. Any other search has every occasion. */
 export function listGivenRules(variant: RaftVariant, tasks: readonly Task[]): GivenRule[] {
-  const hasOnlyScenarios = tasks.every(({ scope }) => ["scenario", "latency"].includes(scope.kind));
+  const hasOnlyScenarios = tasks.every(({ scope }) => getScopeTraits(scope).keepsToScenario);
   if (tasks.length === 0 || !hasOnlyScenarios) return [];
 
   const setups = tasks.map(({ setup }) => setup);

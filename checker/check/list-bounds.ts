@@ -7,7 +7,7 @@ import {
   type AgainstBaseScope,
   type AnyScope,
   type Sampling,
-  isSampledScope,
+  getScopeTraits,
 } from "#checker/methods/scopes.ts";
 import { stableTimeouts } from "#checker/methods/simulation/simulator.ts";
 import { matchesName } from "#checker/options/property-files.ts";
@@ -35,7 +35,9 @@ export function listBounds(
     ...(bounds.conditions ?? []),
     setup.variant.rollout && "all members begin old, and become new only by a restart",
     design?.hasInit && "members begin as init says",
-    design?.allowsStart && isSampledScope(scope) && "only initial states that allowsStart accepts",
+    design?.allowsStart &&
+      getScopeTraits(scope).isSampled &&
+      "only initial states that allowsStart accepts",
     findModule(setup.variant.rules)?.inputs &&
       supports(setup.variant.rules, "membership") &&
       !modelsMembership(setup.variant) &&

@@ -3,14 +3,14 @@
 import { withPremises } from "#checker/core/properties/implications.ts";
 import { eventuallyStableLeader } from "#checker/core/properties/progress-properties.ts";
 import { isWorstCase, submitsWrite, type Property } from "#checker/core/properties/properties.ts";
-import { isSampledScope } from "#checker/methods/scopes.ts";
+import { getScopeTraits } from "#checker/methods/scopes.ts";
 import { matchesName } from "#checker/options/property-files.ts";
 import { isStartAllowed } from "#checker/variants/declarations/design.ts";
-import { hasPowerLosses } from "#model/cluster/scenarios/scenarios.ts";
 import { findTimingConflict } from "#model/cluster/timers/timing.ts";
 import { describeLack, findUnsupportedUse } from "#model/cluster/variants/unsupported.ts";
 import { isRollingRestart } from "#model/cluster/variants/upgrades.ts";
 import type { SkipReason } from "#checker/answer/decide-verdict.ts";
+import { explainLackOfMethod } from "./methods.ts";
 import type { Search } from "./suite/searches.ts";
 
 export const excludesStart = "the module's allowsStart or quorum excludes the initial state";
@@ -33,18 +33,15 @@ export function findSkipReason(
     explainTolerableLivelock(setup, property);
   if (lack !== null) return { kind: "notPromised", reason: lack };
 
-  const hasOneStart =
-    !isSampledScope(scope) && scope.kind !== "anyState" && scope.kind !== "againstBase";
-  if (hasOneStart && !isStartAllowed(setup)) {
-    // A proof may always give up, and its fallbacks then run.
-    return { kind: scope.kind === "anyNetwork" ? "notPromised" : "evaded", reason: excludesStart };
-  }
+  const { hasOneStart, isReplaceable } = getScopeTraits(scope);
+  if (hasOneStart && !isStartAllowed(setup))
+    return { kind: isReplaceable ? "notPromised" : "evaded", reason: excludesStart };
 
-  const undecidable = scope.kind === "scenario" ? explainUndecidable(setup, property) : null;
+  const undecidable = explainLackOfMethod(scope, setup, property);
   if (undecidable !== null) return { kind: "undecidable", reason: undecidable };
 
   // A module promises its own invariants only within its `timing`, so the suite asks no more of a user's.
-  const isTimed = property.kind === "user" && search.name.kind !== "scenario";
+  const isTimed = property.kind === "user" && !search.mayExceedTiming;
   const conflict = findTimingConflict(setup, property.name, isTimed);
   return conflict === null ? undefined : { kind: "notPromised", reason: conflict };
 }
@@ -74,17 +71,4 @@ function explainTolerableLivelock(
   if (lacking === undefined) return null;
   // A module may well have pre-votes in its own code.
   return `${lacking.rules.module ? "the base of " : ""}${lacking.name} does not have PreVote`;
-}
-
-function explainUndecidable(
-  { scenario, searchConfig }: Search["setup"],
-  { kind }: Property,
-): string | null {
-  if (kind === "reads" && !scenario.budgets.reads) return "it has no reads; add --set reads=2";
-  if (kind === "safety" || kind === "reads" || kind === "user") return null;
-  if (hasPowerLosses(scenario))
-    return "only safety is checked with power losses; add --property safety";
-  if (kind !== "counter" && searchConfig.network.skew === "async")
-    return "liveness needs a bound on the delay and on the clock skew; give one, or add --property safety";
-  return null;
 }

@@ -1,6 +1,7 @@
 /** Collects what is expected of a variant, so that ../answer/gaps.ts can say what its check has left out. */
 
 import { listGaps, type Expectations } from "#checker/answer/gaps.ts";
+import { getScopeTraits } from "#checker/methods/scopes.ts";
 import { isModuleObject } from "#checker/variants/loading/registry.ts";
 import { isChangeInCode } from "./coverage.ts";
 import { listGivenRules } from "./given-rules.ts";
@@ -29,7 +30,7 @@ export function assessWholeCheck(row: Row, tasks: readonly Task[]): Result[] {
  * election with a lagging voter is searched only for a livelock.
  */
 function markGlimpses(results: readonly Result[], tasks: readonly Task[]): Result[] {
-  const fallbacks = tasks.filter(({ scope }) => scope.kind === "scenario");
+  const fallbacks = tasks.filter(({ scope }) => getScopeTraits(scope).keepsToScenario);
   const hasGivenWay = ({ search, property, verdict }: Result): boolean =>
     verdict === "none found" &&
     fallbacks.some((task) => task.unlessProved === search.id && task.properties.includes(property));

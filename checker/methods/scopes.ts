@@ -120,6 +120,38 @@ export interface TraceScope {
   readonly trace: Trace;
 }
 
-/** Tests whether a scope is only a random selection, in which a property can be refuted at most. */
-export const isSampledScope = ({ kind }: { readonly kind: string }): boolean =>
-  kind === "sample" || kind === "starts";
+/** What a kind of scope covers. The facts on which an answer rests come from these, and never from the kind. */
+interface ScopeTraits {
+  /** Whether it is only a random selection, in which a property can be refuted at most. */
+  readonly isSampled?: true;
+  /** Whether every execution begins in the initial state of the problem's `setup`. */
+  readonly hasOneStart?: true;
+  /** Whether nothing happens that the scenario of that `setup` does not have. */
+  readonly keepsToScenario?: true;
+  /** Whether it has every kind of step, so that all of a module's code can run. */
+  readonly triesEveryStep?: true;
+  /** Whether it is one execution from a state that hardly any other search has. */
+  readonly isGlimpse?: true;
+  /** Whether its bounds say that it covers no transfer and no read. */
+  readonly excludesRequests?: true;
+  /** Whether the suite's samples take its place if it cannot be searched. */
+  readonly isReplaceable?: true;
+}
+
+export type ScopeKind = (AnyScope | AgainstBaseScope)["kind"];
+
+// prettier-ignore
+const scopeTraits: Readonly<Record<ScopeKind, ScopeTraits>> = {
+  scenario:    { hasOneStart: true, keepsToScenario: true },
+  latency:     { hasOneStart: true, keepsToScenario: true },
+  catchUp:     { hasOneStart: true, isGlimpse: true },
+  trace:       { hasOneStart: true },
+  anyNetwork:  { hasOneStart: true, excludesRequests: true, isReplaceable: true },
+  anyState:    {},
+  sample:      { isSampled: true, triesEveryStep: true },
+  starts:      { isSampled: true },
+  againstBase: {},
+};
+
+export const getScopeTraits = ({ kind }: { readonly kind: ScopeKind }): ScopeTraits =>
+  scopeTraits[kind];

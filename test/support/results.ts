@@ -1,12 +1,12 @@
 /** Builds the tasks and results of a check, without any search. */
 
 import { policies } from "#checker/check/policy.ts";
-import type { Result, SearchName, ScopeKind } from "#checker/check/result.ts";
+import type { Result, SearchName, SearchKind } from "#checker/check/result.ts";
 import type { Task } from "#checker/check/task.ts";
 import { buildFixtureSetup } from "./builders.ts";
 
 /** A kind of scope, or a scenario that is shown aside. */
-export type ScreenPart = ScopeKind | NonNullable<SearchName["aside"]>;
+export type ScreenPart = SearchKind | NonNullable<SearchName["aside"]>;
 
 export function nameSearch(part: ScreenPart, id: string = part): SearchName {
   const name = { id, where: `in ${id}` };

@@ -55,6 +55,8 @@ export interface Search extends Pick<
   readonly progressOptions?: Task["progressOptions"];
   /** Why nothing can be asked of this variant here. */
   readonly skipReason?: SkipReason;
+  /** Whether a user's invariant is checked here even if the network exceeds the module's `timing`. */
+  readonly mayExceedTiming?: true;
 }
 
 export type SearchLister = (question: Question) => Search[];
@@ -174,7 +176,8 @@ const chooseMaxStates = ({ variant, scenario }: ModelSetup): number =>
 function searchOf(setup: ModelSetup): Search[] {
   const id = setup.scenario.name;
   const name = { kind: "scenario", id, where: `in the scenario ${id}` } as const;
-  return [{ name, scope: { kind: "scenario" }, setup, maxStates: chooseMaxStates(setup) }];
+  const maxStates = chooseMaxStates(setup);
+  return [{ name, scope: { kind: "scenario" }, setup, maxStates, mayExceedTiming: true }];
 }
 
 const belowTable = (searches: Search[]): Search[] =>

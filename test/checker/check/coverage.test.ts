@@ -166,7 +166,7 @@ test("one search of a run is enough to show a difference", async () => {
 
 test("the untimed proof gives up at once on code that only a transfer can reach", async () => {
   const { setup } = planFor("test/corpus/pass/other/refuses-transfers.mjs").tasks[0]!;
-  const scope = { kind: "scenario" };
+  const scope = { kind: "scenario" } as const;
   const proof = new CoverageMeter(setup.variant, scope).supervise(untimedProof);
   const problem = { setup, scope, properties: [] };
   await expect(proof.run(problem, new Limits())).rejects.toThrow("code for transfers or reads");

@@ -9,7 +9,7 @@ import {
   type Decision,
   type SkipReason,
 } from "#checker/answer/decide-verdict.ts";
-import { isLivelock, type Result, type ScopeKind } from "#checker/check/result.ts";
+import { isLivelock, type Result, type SearchKind } from "#checker/check/result.ts";
 import type { Task } from "#checker/check/task.ts";
 import {
   decideAnswer,
@@ -197,7 +197,7 @@ test("the result that best explains an answer comes first", () => {
 
 /** Builds a result of a search that has run all of a change but these lines. */
 function measured(
-  kind: ScopeKind,
+  kind: SearchKind,
   lines: number[],
   fields: Partial<Coverage> = {},
   property = "NoPanic",

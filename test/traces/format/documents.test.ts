@@ -9,7 +9,7 @@ import { expect, test, type TestContext } from "vitest";
 import { verdicts } from "#checker/answer/result.ts";
 import { replay } from "#checker/api.ts";
 import { toReportedKind, type CheckReport } from "#checker/check/report/schema.ts";
-import { scopeKinds } from "#checker/check/result.ts";
+import { searchKinds } from "#checker/check/result.ts";
 import type { RecoveryTimeEstimate } from "#checker/core/findings/recovery-estimate.ts";
 import { etcdVariants } from "#model/cluster/variants/variants.ts";
 import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
@@ -56,7 +56,7 @@ const scopeFields = {
 const result = fc.record(
   {
     label: name,
-    kind: fc.constantFrom(...scopeKinds.map(toReportedKind)),
+    kind: fc.constantFrom(...searchKinds.map(toReportedKind)),
     search: name,
     property: name,
     notes: fc.array(name, { maxLength: 2 }),
@@ -67,7 +67,7 @@ const result = fc.record(
 );
 
 const scope = fc.record({
-  kind: fc.constantFrom(...scopeKinds.map(toReportedKind)),
+  kind: fc.constantFrom(...searchKinds.map(toReportedKind)),
   ...scopeFields,
 });
 const property = fc.record({ ...outcomeFields, scopes: fc.array(scope, { maxLength: 2 }) });
