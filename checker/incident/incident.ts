@@ -33,7 +33,8 @@ export async function explainIncident(
 ): Promise<Incident> {
   const analysis = analyzeLogs(history, options);
   const { outage, settings, logs } = analysis;
-  const search = outage && (await matchOutage(outage, settings, logs, limits));
+  const isWhole = outage !== null && outage.lastBeyondHole === undefined;
+  const search = isWhole ? await matchOutage(outage, settings, logs, limits) : null;
 
   const match = search?.kind === "found" ? search : null;
   return { report: describeAnalysis(analysis, search), analysis, match, remedies: [] };

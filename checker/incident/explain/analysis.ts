@@ -3,20 +3,24 @@
  *
  *     read-facts.ts          lines → facts
  *     outages.ts             facts → outages
+ *     around-holes.ts        outage → the part that no missing line could refute
  *     choose-outage.ts       outages → the one that cost the most
  *     cause.ts, settings.ts  outage → its cause, and the settings that had a part in it
  *
  * The result has no words. ../wording/ turns it into statements.
  */
 
+import { partition } from "es-toolkit";
+
 import type { LogHistory } from "#checker/incident/logs/history/history.ts";
 import { resolveTimers, type TimerOptions } from "#checker/incident/logs/history/timers.ts";
 import { formatCountWithNoun } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
+import { joinAcrossHoles, keepCertainPart } from "./around-holes.ts";
 import { chooseOutage } from "./choose-outage.ts";
 import { findPendingDisruptions, type PendingDisruption } from "./disruption.ts";
 import type { FactOf } from "./facts.ts";
-import { hasHoles } from "./holes.ts";
+import { hasHolesEverywhere } from "./holes.ts";
 import { prepareLogs, type Logs } from "./logs.ts";
 import { findLongerStalls } from "./longer-stall.ts";
 import { findOutages, type ExplainedOutage } from "./outages.ts";
@@ -34,9 +38,11 @@ export interface AnalysisOptions extends TimerOptions {
 
 export interface Analysis {
   readonly logs: Logs;
-  /** Whether the logs have holes, as after grep. Nothing is then concluded from a line's absence. */
+  /** Whether the logs have holes everywhere, as after grep. Nothing is then concluded from a line's absence. */
   readonly isFiltered: boolean;
   readonly outages: readonly ExplainedOutage[];
+  /** The outages that are not among those, since a hole could refute all of them. */
+  readonly withheld: readonly ExplainedOutage[];
   /** The chosen outage, or null if there is none. */
   readonly outage: ExplainedOutage | null;
   /** The settings at the end of that outage, or else of the logs. */
@@ -51,23 +57,40 @@ export interface Analysis {
 export function analyzeLogs(history: LogHistory, options: AnalysisOptions = {}): Analysis {
   const logs = prepareLogs(history, options);
   // An outage is the absence of lines that name a leader, and a filter may have removed just those.
-  const isFiltered = hasHoles(history);
-  if (isFiltered && options.outage !== undefined)
+  const isFiltered = hasHolesEverywhere(history);
+  const apparent = isFiltered ? [] : joinAcrossHoles(findOutages(logs), logs);
+  const parts = new Map(apparent.map((each) => [each, keepCertainPart(each, logs)]));
+  const [withheld, kept] = partition(apparent, (each) => parts.get(each) === null);
+  const outages = kept.map((each) => parts.get(each)!);
+
+  const isIncomplete = isFiltered || logs.holes.length > 0;
+  if (isIncomplete && outages.length === 0 && options.outage !== undefined)
     throw new UsageError(
       `--outage ${options.outage}: the logs are too incomplete to list outages. Omit the option to see what is missing.`,
     );
-  const outages = isFiltered ? [] : findOutages(logs);
-  const outage = selectOutage(outages, options.outage, logs);
+  // A hole must not make a long outage lose to a short one.
+  const chosen = selectOutage(kept, options.outage, logs);
+  const outage = chosen && parts.get(chosen)!;
 
   const settings = resolveSettings(outage?.last.timeMs ?? Infinity, logs);
   rejectContradictingTimers(options, settings);
   const differences = outage === null ? [] : findDifferences(outage.cause, outage, settings);
 
   // A higher term does no harm where there is no leader to depose.
-  const mayHaveLeader = history.reset === null && !isFiltered && !outages.some(leavesNoLeader);
+  const mayHaveLeader = history.reset === null && !isFiltered && !apparent.some(leavesNoLeader);
   const pending = mayHaveLeader ? findPendingDisruptions(logs) : [];
-  const longerStalls = outage === null ? [] : findLongerStalls(outage, outages, logs);
-  return { logs, isFiltered, outages, outage, settings, differences, pending, longerStalls };
+  const longerStalls = chosen === null ? [] : findLongerStalls(chosen, apparent, logs);
+  return {
+    logs,
+    isFiltered,
+    outages,
+    withheld,
+    outage,
+    settings,
+    differences,
+    pending,
+    longerStalls,
+  };
 }
 
 const leavesNoLeader = ({ isOngoing, isClusterWide, cause }: ExplainedOutage): boolean =>

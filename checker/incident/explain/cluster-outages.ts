@@ -33,7 +33,7 @@ export function findClusterOutages(logs: Logs): Outage[] {
 
   return mergeLoops(scanner.finish(), logs)
     .filter((span) => !mayHaveResumed(span, logs))
-    .map((span) => toOutage(span, logs))
+    .map((span) => toClusterOutage(span, logs))
     .filter(({ members }) => members.length > 0);
 }
 
@@ -198,7 +198,7 @@ function mayHaveRestarted(
   );
 }
 
-function toOutage(span: Span, logs: Logs): Outage {
+export function toClusterOutage(span: Span, logs: Logs): Outage {
   const facts = listFactsIn(span, logs);
   const endedTerm = findEndedTerm(span, logs);
   const members = listWitnesses(span, facts, endedTerm, logs);

@@ -44,6 +44,8 @@ export interface Outage extends Span {
   readonly stallOfLeader?: FactOf<"stalled">;
   /** Whether no later fact shows its end. */
   readonly isOngoing: boolean;
+  /** If a hole has made `last` an earlier fact, the one that ends the outage if the hole hides nothing. */
+  readonly lastBeyondHole?: Fact;
   readonly timeoutMs: number;
 }
 

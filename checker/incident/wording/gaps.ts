@@ -3,11 +3,16 @@
  * names a leader, or the loss of one. So with a gap, no all-clear is given.
  */
 
-import { compact, takeRightWhile } from "es-toolkit";
+import { compact, takeRightWhile, uniq } from "es-toolkit";
 
+import type { Analysis } from "#checker/incident/explain/analysis.ts";
 import { doOthersKeepLeader } from "#checker/incident/explain/disruption.ts";
 import { lacksLeader, leaderOf } from "#checker/incident/explain/facts.ts";
-import { lacksInfoLevel, listUnexplainedStepDowns } from "#checker/incident/explain/holes.ts";
+import {
+  lacksInfoLevel,
+  listFilteredDespiteCuts,
+  listUnexplainedStepDowns,
+} from "#checker/incident/explain/holes.ts";
 import { leaveNoQuorum, type Logs } from "#checker/incident/explain/logs.ts";
 import { findInitialLeader, type Outage } from "#checker/incident/explain/outage.ts";
 import { readFormerLeader } from "#checker/incident/explain/read-facts.ts";
@@ -19,12 +24,11 @@ import type {
 } from "#checker/incident/logs/history/history.ts";
 import {
   findUnloggedMessage,
-  listFilteredMembers,
   listTermJumps,
   midStepKinds,
 } from "#checker/incident/logs/history/missing-lines.ts";
 import { formatList } from "#traces/util/format.ts";
-import { citeFacts, citeLines, formatMembers } from "./statement.ts";
+import { citeFacts, citeLines, formatAtTime, formatAtTimes, formatMembers } from "./statement.ts";
 import { readAddedMember } from "./unexplained.ts";
 
 /** The server's events that can begin, prolong or explain an outage. */
@@ -65,11 +69,11 @@ export function listMissingLines(history: LogHistory): Statement[] {
     gaps.push(citeLines(text, []));
   }
 
-  const filtered = listFilteredMembers(members).map(({ name }) => name);
+  const filtered = listFilteredDespiteCuts(history).map(({ name }) => name);
   if (filtered.length > 0)
     gaps.push(citeLines(`A filter has removed lines of ${formatList(filtered)}.`, []));
 
-  for (const { file } of sources.filter(({ cutLines }) => cutLines > 0))
+  for (const { file } of sources.filter(({ cutLines }) => cutLines.length > 0))
     gaps.push(citeLines(`${file} has cut lines, so events may be missing.`, []));
 
   const [jump] = members.flatMap(listTermJumps);
@@ -85,6 +89,23 @@ export function listMissingLines(history: LogHistory): Statement[] {
   const unsent = findUnloggedMessage(members);
   if (unsent !== undefined)
     gaps.push(citeLines("The log of this message's sender ends too early.", [unsent]));
+  return gaps;
+}
+
+/** Says what the holes have cost. */
+export function describeEffectsOfHoles({ outage, withheld }: Analysis): Statement[] {
+  const gaps: Statement[] = [];
+  if (outage?.lastBeyondHole !== undefined) {
+    const { last, lastBeyondHole } = outage;
+    const text = `A missing line may name a leader, so the outage is told only as far as the line${formatAtTime(last)}. It may have lasted until the one${formatAtTime(lastBeyondHole)}, or longer.`;
+    gaps.push(citeFacts(text, uniq([last, lastBeyondHole])));
+  }
+
+  const triggers = withheld.map(({ trigger }) => trigger);
+  if (triggers.length > 0) {
+    const text = `There are signs of an outage${formatAtTimes(triggers)}, but the missing lines could refute them.`;
+    gaps.push(citeFacts(text, triggers));
+  }
   return gaps;
 }
 

@@ -62,6 +62,7 @@ export function parseTimeline(timeline: string): Logs {
     listFacts: (kind: Fact["kind"]) => selectFacts(facts, kind),
     listFactsOf: (name: string) => facts.filter(({ member }) => member === name),
     absences: findAbsences(facts),
+    holes: [],
     nameOf: (id: string) => id,
     listVoters: () => voters,
     clusterSize: { voters: voters.length, isStated: true },

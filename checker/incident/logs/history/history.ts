@@ -223,8 +223,8 @@ export interface FileParseReport {
   /** The number of Raft lines that match no template, and the line number of the first. */
   readonly unknownCount: number;
   readonly firstUnknownLine: number | null;
-  /** The number of lines whose end is missing, as after a pager. */
-  readonly cutLines: number;
+  /** The lines between the first and the last that could be read only in part, up to {@link maxCutLines}. */
+  readonly cutLines: readonly CutLine[];
   /** The number of lines that were parsed, but not kept, because the logs are too long. */
   readonly droppedLines: number;
   /** Whether any line has the level "info", at which Raft logs its elections. */
@@ -234,6 +234,17 @@ export interface FileParseReport {
   /** The first line about each problem, even after a reset. */
   readonly problems: readonly LoggedProblem[];
 }
+
+export interface CutLine {
+  readonly line: number;
+  /** The ID with which its Raft message begins, if that is left of it. */
+  readonly writer: string | null;
+  /** Those that are left of it. */
+  readonly timestamps: readonly LogTimestamp[];
+}
+
+/** A file with this many cut lines counts as cut throughout, as it is after a pager. */
+export const maxCutLines = 1000;
 
 /** An error that ended a process, or a warning of a threat to the data or the service. */
 export interface LoggedProblem extends Pick<CommonLogLineFields, "location" | "text"> {

@@ -97,11 +97,12 @@ export const midStepKinds: ReadonlySet<LineKind> = new Set([
 ]);
 
 /** Tests whether a log must have had lines of some topic between its first and last, but has none. */
-function lacksTopic(member: MemberHistory): boolean {
+function lacksTopic(member: MemberHistory, besideCuts: ReadonlySet<RaftLogLine>): boolean {
   const { raft } = member;
   const writer = { voters: countVoters(member), isServer: member.server.length > 0 };
   const expected = new Set<LineTopic>();
   for (const [i, { parsed }] of raft.entries()) {
+    if (besideCuts.has(raft[i]!)) continue;
     const previous = raft[i - 1]?.parsed;
     const { before, after } = listCompanions(parsed, previous, writer);
 
@@ -112,13 +113,13 @@ function lacksTopic(member: MemberHistory): boolean {
     if (after !== undefined && (i < raft.length - 1 || outlastsLastStep(member)))
       expected.add(after);
   }
-  if (showsStart(member)) expected.add("starts");
+  if (showsStart(member, besideCuts)) expected.add("starts");
 
   return [...expected].some((topic) => !hasLineOfKind(member, ...kindsByTopic[topic]));
 }
 
 /** Only at a start does a member become a follower at term 0, or at a term in which it already is one. */
-function showsStart({ raft }: MemberHistory): boolean {
+function showsStart({ raft }: MemberHistory, besideCuts: ReadonlySet<RaftLogLine>): boolean {
   let followerTerm = 0;
   // The last line may be the end of an excerpt.
   for (const [i, { parsed, location, followsDroppedLines }] of raft.slice(0, -1).entries()) {
@@ -126,7 +127,7 @@ function showsStart({ raft }: MemberHistory): boolean {
     if (mayFollowHole || (parsed.kind.startsWith("became") && parsed.kind !== "becameFollower"))
       followerTerm = 0;
     if (parsed.kind !== "becameFollower") continue;
-    if (parsed.fields.term === followerTerm) return true;
+    if (parsed.fields.term === followerTerm && !besideCuts.has(raft[i]!)) return true;
     followerTerm = parsed.fields.term;
   }
   return false;
@@ -151,9 +152,16 @@ function outlastsLastStep({ raft, server }: MemberHistory): boolean {
 const hasLineOfKind = ({ raft }: MemberHistory, ...kinds: LineKind[]): boolean =>
   raft.some(({ parsed }) => kinds.includes(parsed.kind));
 
-/** Lists the members whose logs a filter has touched. */
-export function listFilteredMembers(members: readonly MemberHistory[]): MemberHistory[] {
-  const proven = members.filter(lacksTopic);
+/**
+ * Lists the members whose logs a filter has touched.
+ *
+ * @param besideCuts - The lines whose companion may be a cut line, and so show no filter.
+ */
+export function listFilteredMembers(
+  members: readonly MemberHistory[],
+  besideCuts: ReadonlySet<RaftLogLine> = new Set(),
+): MemberHistory[] {
+  const proven = members.filter((member) => lacksTopic(member, besideCuts));
   const lackTogether =
     lackAll("roles", members, countStartsAndCampaigns) || lackAll("votes", members, countCampaigns);
   if (proven.length === 0 && !lackTogether) return [];

@@ -75,6 +75,10 @@ export function classifyFragment(text: string): Messages {
   return mayContainEtcdServerEvent(text) || zapEntryStart.test(text) ? [{ kind: "partial" }] : [];
 }
 
+/** Returns the ID with which the Raft message in an incomplete text begins, or null. */
+export const findWriterId = (text: string): string | null =>
+  raftMessageStart.exec(text)?.[0].match(/\b[0-9a-f]+(?= )/)?.[0] ?? null;
+
 const zapEntryStart = /\{\\*"level\\*":\\*"\w+\\*",\\*"ts/;
 
 /** Tests whether a line begins an entry of etcd's JSON logger, but does not finish it. */

@@ -10,15 +10,21 @@
  */
 
 import { loggingMemberIdOf } from "#traces/format/raft-lines.ts";
-import type { LoggedProblem } from "#checker/incident/logs/history/history.ts";
+import {
+  maxCutLines,
+  type CutLine,
+  type LoggedProblem,
+} from "#checker/incident/logs/history/history.ts";
 import type { SourceLocation } from "#traces/files/location.ts";
 import type { FilePath, MemberId } from "#checker/incident/logs/history/identifiers.ts";
 import { readOwnTerm } from "#checker/incident/logs/history/missing-lines.ts";
+import { extractTimestamps } from "#checker/incident/logs/history/timestamps.ts";
 import { hasEtcdSource, hasEtcdUnit, isEtcdMessage } from "./etcd-signs.ts";
 import {
   classifyFragment,
   extractLogMessages,
   findInnermostFields,
+  findWriterId,
   isUnfinishedEntry,
   type ExtractedLogMessage,
   type RaftMessage,
@@ -38,7 +44,8 @@ const maxWarnings = 3;
 export class LineParser implements LossSink {
   readonly file: FilePath;
   readonly partialLines = new PartialLines("that could be read only in part");
-  readonly bareLines = new PartialLines("without the field that names the peer");
+  readonly bareLines = new PartialLines("without fields");
+  readonly cutLines: CutLine[] = [];
   readonly warnings: string[] = [];
   readonly #records: RecordBuffer;
   readonly #problems = new Map<string, LoggedProblem>();
@@ -72,7 +79,7 @@ export class LineParser implements LossSink {
 
     this.#showsEtcd ||= showsEtcd(text, messages);
     this.#hasInfoLevel ||= isAtInfoLevel(text);
-    this.#addMessages(messages, line);
+    this.#addMessages(messages, text, line);
     if (messages.every(({ kind }) => kind === "warning"))
       this.#heading = parseHeading(text) ?? this.#heading;
   }
@@ -81,11 +88,11 @@ export class LineParser implements LossSink {
     this.#showsEtcd ||= hasEtcdSource(text);
     this.#hasInfoLevel ||= isAtInfoLevel(text);
     const [message = { kind: "partial" }] = classifyFragment(text);
-    this.#addMessages([message], number);
+    this.#addMessages([message], text, number);
   }
 
   addFragment({ text, number }: Fragment): void {
-    this.#addMessages(classifyFragment(text), number);
+    this.#addMessages(classifyFragment(text), text, number);
   }
 
   addWarning(warning: string): void {
@@ -112,7 +119,7 @@ export class LineParser implements LossSink {
     return endsInCutTerm(message, this.#terms.get(loggingMemberIdOf(message.parsed)));
   }
 
-  #addMessages(messages: readonly ExtractedLogMessage[], line: number): void {
+  #addMessages(messages: readonly ExtractedLogMessage[], text: string, line: number): void {
     const { entry } = this.#latest;
     for (const message of messages) {
       const location = entry === 0 ? { file: this.file, line } : { file: this.file, line, entry };
@@ -120,11 +127,11 @@ export class LineParser implements LossSink {
         const { threat, text: quote } = message.warning;
         if (threat !== null) this.#addProblem(threat, { kind: "warning", location, text: quote });
       } else if (message.kind === "partial") {
-        this.partialLines.add(line);
+        this.#addPartialLine(text, line);
       } else if (message.kind === "bare") {
         this.bareLines.add(line);
       } else if (message.kind === "unknownRaft") {
-        this.partialLines.add(line);
+        this.#addPartialLine(text, line);
         this.#counts.unknownCount += 1;
         this.#firstUnknownLine ??= line;
       } else {
@@ -132,6 +139,14 @@ export class LineParser implements LossSink {
         this.#addExit(message, location);
       }
     }
+  }
+
+  #addPartialLine(text: string, line: number): void {
+    this.partialLines.add(line);
+    // The file's first and last line may be among them, and do not count.
+    if (this.cutLines.length >= maxCutLines + 2) return;
+    const { timestamps } = extractTimestamps(text);
+    this.cutLines.push({ line, writer: findWriterId(text), timestamps });
   }
 
   #addRecords(message: RaftMessage | ServerMessage, context: LineContext): void {

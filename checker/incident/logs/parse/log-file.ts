@@ -96,6 +96,10 @@ function toReadFailure(error: unknown): ReadFailure {
   return { kind: error instanceof NotTextError ? "notText" : "unreadable", reason };
 }
 
+/** A table that is exported from Datadog has only the message of each JSON entry. */
+const needForFields =
+  "Only the fields name the peers and state the timers, so a cause may be missing, and an outage may seem shorter. Export whole entries, and not their messages alone";
+
 function finishFile(reading: FileReading, { maxRecords }: RecordLimit): ParsedLogFile {
   const { parser, rows, unwrapper, readFailure } = reading;
   const { records, showsEtcd, droppedLines, statistics } = parser.finish();
@@ -103,17 +107,19 @@ function finishFile(reading: FileReading, { maxRecords }: RecordLimit): ParsedLo
   if (showsEtcd && missing !== null)
     throw new UsageError(`${toPlainLine(parser.file)}: ${missing}.`);
 
+  const bare = parser.bareLines.describe();
   const warnings = compact([
     readFailure && `reading stopped before the end of the file (${readFailure.reason})`,
     ...parser.warnings,
     parser.partialLines.describe(),
-    parser.bareLines.describe(),
+    bare && `${bare}. ${needForFields}`,
     droppedLines > 0 && describeDroppedLines(droppedLines, maxRecords),
   ]);
   const report = {
     file: parser.file,
     lines: rows,
-    cutLines: parser.partialLines.countInner(rows),
+    // An excerpt may cut its first and its last line, and yet lack nothing in between.
+    cutLines: parser.cutLines.filter(({ line }) => line > 1 && line < rows),
     droppedLines,
     warnings,
     ...statistics,

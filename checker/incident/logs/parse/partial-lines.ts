@@ -8,7 +8,6 @@ import { formatCountWithNoun } from "#traces/util/format.ts";
 export class PartialLines {
   #count = 0;
   #first = Infinity;
-  #last = 0;
 
   /** @param defect - Completes "left out 3 lines …". */
   constructor(private readonly defect: string) {}
@@ -16,13 +15,6 @@ export class PartialLines {
   add(row: number): void {
     this.#count += 1;
     this.#first = Math.min(this.#first, row);
-    this.#last = Math.max(this.#last, row);
-  }
-
-  /** An excerpt may cut its first and its last line, and yet lack nothing in between. */
-  countInner(rows: number): number {
-    const edges = new Set([this.#first, this.#last].filter((row) => row === 1 || row === rows));
-    return this.#count - edges.size;
   }
 
   /** Returns a warning, or null if there is no such line. */

@@ -95,7 +95,7 @@ test("a cut line may be the one that names a leader", async () => {
   const { outages, gaps } = await explainLogs(
     writeLogs(campaign(10, "c", 3), cut, [12, "c", stop]),
   );
-  expect([outages, gaps.at(-1)!.text]).toEqual([[], expect.stringContaining("has cut lines")]);
+  expect([outages, gaps[1]!.text]).toEqual([[], expect.stringContaining("has cut lines")]);
 });
 
 test("a follower that becomes one again in its term shows a filtered restart", async () => {

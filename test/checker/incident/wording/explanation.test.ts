@@ -20,7 +20,7 @@ import { listWarnings } from "#checker/incident/wording/warnings.ts";
 import { continueTerm2, disrupt, obstruct, timeOut } from "#test/checker/incident/timeline.ts";
 import { addTimestamps, createLine, showWithLines } from "./helpers.ts";
 
-const file = { file: "a.log", hasInfoLevel: true, cutLines: 0, warnings: [], problems: [] };
+const file = { file: "a.log", hasInfoLevel: true, cutLines: [], warnings: [], problems: [] };
 const timers = { source: "logs", tickMs: 100, electionTick: 10 };
 const reset = { kind: "restored", member: "a", version: "3.5.1", line: createLine("restore") };
 const problem = (kind: string, text: string) => ({ kind, ...createLine(text) });
@@ -42,6 +42,7 @@ function analyze(timeline: string, history: object = {}, ofSettings: object = {}
     },
     outages,
     outage: outages.at(-1) ?? null,
+    withheld: [],
     differences: [],
     longerStalls: [],
     pending: "reset" in history ? [] : findPendingDisruptions(logs),
@@ -61,10 +62,10 @@ test.for<[string, string, object, RegExp]>([
     /for at least 0\.8 s/,
   ],
   [
-    "a missing line voids it",
+    "so does a cut line elsewhere",
     timeOut,
-    { sources: [{ ...file, cutLines: 1 }] },
-    /for an unknown time/,
+    { sources: [{ ...file, cutLines: [{ line: 2 }] }] },
+    /for at least 0\.8 s/,
   ],
   [
     "exits during an outage are no gap",

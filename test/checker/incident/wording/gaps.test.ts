@@ -11,9 +11,9 @@ import { parseTimeline } from "#test/checker/incident/timeline.ts";
 import type { LogHistory } from "#checker/incident/logs/history/history.ts";
 import { createLine, showWithLines } from "./helpers.ts";
 
-const whole = { file: "a.log", hasInfoLevel: true, cutLines: 0 };
+const whole = { file: "a.log", hasInfoLevel: true, cutLines: [] };
 const quiet = { ...whole, hasInfoLevel: false };
-const cut = { ...whole, file: "b.log", cutLines: 1 };
+const cut = { ...whole, file: "b.log", cutLines: [{ line: 2 }] };
 
 test.for([
   ["a whole file", [whole], /^$/],

@@ -197,7 +197,7 @@ test.for([
   const whole = toText(zap.slice(0, -1));
   const { members, warnings } = summarize(await read(whole + ending));
   expect(members).toEqual(summarize(await read(whole)).members);
-  expect(warnings).toEqual([expect.stringMatching(/^left out 1 line .* \(line 7\)$/)]);
+  expect(warnings).toEqual([expect.stringMatching(/^left out 1 line .* \(line 7\)/)]);
 });
 
 test.for([
@@ -223,7 +223,7 @@ test("only a cut line within a log suggests that events are missing", async () =
   const cut = zap[4]!.slice(0, -3);
   const { sources } = await read(toText([...zap.slice(0, 4), cut, ...zap.slice(5), cut]));
   expect(sources[0]).toMatchObject({
-    cutLines: 1,
+    cutLines: [{ line: 5 }],
     warnings: ["left out 2 lines that could be read only in part (the first is line 5)"],
   });
 });

@@ -1,0 +1,81 @@
+/**
+ * Takes from an outage what a hole could refute. The missing line may have named a leader:
+ *
+ *     10:41:08  c became candidate at term 3
+ *     10:41:10  c became candidate at term 4
+ *     10:41:11  raft.node: c elected lea
+ *     10:41:30  c became candidate at term 5
+ *
+ * So this outage ends at 10:41:10, as if the logs did. A hole before it may hide how it began, and then
+ * nothing is left of it, unless the leader itself has logged that it lost its office.
+ */
+
+import { toClusterOutage } from "./cluster-outages.ts";
+import { isKind, lacksLeader, leaderOf, sliceByTime } from "./facts.ts";
+import type { Hole } from "./holes.ts";
+import type { Logs } from "./logs.ts";
+import { findBeginning, listFactsIn, maxQuietTimeouts, type Outage } from "./outage.ts";
+import { explainOutage, type ExplainedOutage } from "./outages.ts";
+
+/**
+ * If one deposal of a livelock is missing, the rest looks like another outage, with a cause of its own. So
+ * two outages of the cluster count as one if little but a hole lies between them.
+ */
+export function joinAcrossHoles(
+  outages: readonly ExplainedOutage[],
+  logs: Logs,
+): ExplainedOutage[] {
+  const joined: ExplainedOutage[] = [];
+  for (const outage of outages) {
+    const i = joined.findLastIndex(({ isClusterWide }) => isClusterWide);
+    const { last, isOngoing } = outage;
+    if (i >= 0 && mayContinue(outage, joined[i]!, logs))
+      joined[i] = { ...joined[i]!, last, isOngoing };
+    else joined.push(outage);
+  }
+  return joined;
+}
+
+function mayContinue(outage: Outage, { last }: Outage, { holes, listFacts }: Logs): boolean {
+  const { first, trigger, timeoutMs, isClusterWide } = outage;
+  return (
+    isClusterWide &&
+    first.timeMs <= last.timeMs + maxQuietTimeouts * timeoutMs &&
+    sliceByTime(listFacts("started"), last.timeMs, trigger.timeMs).length === 0 &&
+    holes.some(({ startMs, endMs }) => startMs < trigger.timeMs && endMs > last.timeMs)
+  );
+}
+
+/** Returns the outage itself if no hole is near it, else its part before the hole, or null if none is certain. */
+export function keepCertainPart(outage: ExplainedOutage, logs: Logs): ExplainedOutage | null {
+  const hole = findNearbyHole(outage, logs);
+  if (hole === undefined) return outage;
+
+  const { first, trigger, formerLeader, facts, members, timeoutMs } = outage;
+  const signs = facts.filter((fact) => members.includes(fact.member) && lacksLeader(fact));
+  const last =
+    signs.findLast(({ timeMs }) => trigger.timeMs <= timeMs && timeMs <= hole.startMs) ?? trigger;
+  // Any other cause is decided by what happens within a timeout.
+  if (!beginsWithResignation(outage) && last.timeMs < trigger.timeMs + timeoutMs) return null;
+
+  const span = { first, trigger, last, formerLeader };
+  const part = outage.isClusterWide
+    ? toClusterOutage(span, logs)
+    : { ...outage, ...span, facts: listFactsIn(span, logs) };
+  if (part.members.length === 0) return null;
+  return explainOutage({ ...part, isOngoing: false, lastBeyondHole: outage.last }, logs);
+}
+
+function findNearbyHole(outage: Outage, logs: Logs): Hole | undefined {
+  const { first, trigger, last, isOngoing, timeoutMs } = outage;
+  const quietMs = maxQuietTimeouts * timeoutMs;
+  const beginningMs = Math.min(first.timeMs, findBeginning(outage, logs).timeMs);
+  const fromMs = beginsWithResignation(outage) ? trigger.timeMs : beginningMs - quietMs;
+  const untilMs = last.timeMs + (leaderOf(last) === null ? quietMs : 0);
+  return logs.holes.find(
+    ({ startMs, endMs }) => endMs > fromMs && (isOngoing || startMs < untilMs),
+  );
+}
+
+const beginsWithResignation = ({ trigger, formerLeader }: Outage): boolean =>
+  trigger.member === formerLeader && isKind(trigger, "deposed", "lostQuorum", "exited", "failed");
