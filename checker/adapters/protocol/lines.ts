@@ -6,6 +6,7 @@ import { findSchemaError } from "#traces/format/schema-errors.ts";
 import { truncate } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { cutBodies } from "./bodies.ts";
+import { readPlainAnswer, type SplitAnswer } from "./plain-answer.ts";
 import {
   answerSchema,
   helloSchema,
@@ -30,7 +31,6 @@ export function formatCommand(
 
 /**
  * Parses the answer to a command. The result matches that command's schema, unless it has a `panic`.
- * The `body` of each message is left as the text that the adapter wrote.
  *
  * @throws UsageError if the line is no such answer.
  */
@@ -49,14 +49,24 @@ export function parseAnswer(line: string, command: Command): object {
 
   const problem = findSchemaError(selectSchema(command), answer);
   if (problem !== null) throw createAnswerError(command, `${problem} ${advise(command, line)}`);
-  if (command.op === "hello" || command.op === "reset") return answer as object;
-
-  const { sent, first, log } = answer as AdapterAnswer;
-  if (first && log && !Number.isSafeInteger(first + log.length))
-    throw createAnswerError(command, `first: expected a log that ends before 2^53, got ${first}.`);
-  if (sent?.length)
-    cutBodies(line).forEach((body, i) => ((sent[i] as { body: unknown }).body = body));
   return answer as object;
+}
+
+/** Like `parseAnswer`, for a command to a member. */
+export function parseMemberAnswer(line: string, command: Command, last?: SplitAnswer): SplitAnswer {
+  const plain = readPlainAnswer(line, last);
+  if (plain !== null) return plain;
+
+  const report = parseAnswer(line, command) as AdapterAnswer;
+  if (!report.sent?.length) return { sent: [], report, reportText: null };
+  const bodies = cutBodies(line);
+  const sent = report.sent.map(({ to, type, note = null }, i) => ({
+    to,
+    type,
+    note,
+    body: bodies[i]!,
+  }));
+  return { sent, report, reportText: null };
 }
 
 function hasPanic(answer: unknown): answer is { panic: string } {

@@ -186,6 +186,8 @@ export const sentSchema = Type.Object({
   note: optional(textSchema, 'What the message says, such as `"term 3, index 7"`'),
 });
 
+export type SentMessage = InferReadonly<typeof sentSchema>;
+
 export const jobSchema = Type.Object({
   id: field(countSchema, "A number that no other of its pending jobs has"),
   kind: field(
@@ -259,6 +261,8 @@ export const answerSchema = Type.Object({
   panic: panicField,
 });
 export type AdapterAnswer = InferReadonly<typeof answerSchema>;
+/** All that a member says, apart from its messages. */
+export type MemberReport = Omit<AdapterAnswer, "sent">;
 
 /** The published form, traces/schema/adapter.json. A line must match one of its definitions. */
 export const protocolSchema = {

@@ -5,13 +5,13 @@
 
 import { uniqBy } from "es-toolkit";
 
-import type { AdapterAnswer, Hello } from "#checker/adapters/protocol/schema.ts";
+import type { MemberReport, Hello } from "#checker/adapters/protocol/schema.ts";
 
 export const membershipOps: readonly string[] = ["add", "addLearner", "remove"];
 
 /** Says what is wrong with an answer that matches the schema, or returns null. */
 export const findAnswerError = (
-  answer: AdapterAnswer,
+  answer: MemberReport,
   hello: Hello,
   isStalled: boolean,
 ): string | null =>
@@ -19,14 +19,16 @@ export const findAnswerError = (
   findJobError(answer, isStalled) ??
   findMissingVoters(answer, hello, isStalled);
 
-function findLogError({ log, first, commit }: AdapterAnswer): string | null {
+function findLogError({ log, first, commit }: MemberReport): string | null {
+  if (first && log && !Number.isSafeInteger(first + log.length))
+    return `first: expected a log that ends before 2^53, got ${first}.`;
   // Some libraries have a placeholder of term 0 at index 0. Without one, every index would be one too low.
   if (log && first === 0 && commit === log.length && log[0] !== 0)
     return `"first" is 0 and "commit" is ${commit}, but "log" lacks an entry. "first" is the index of its first one, so begin with the entry at index 0, or let "first" be 1.`;
   return null;
 }
 
-function findJobError({ jobs }: AdapterAnswer, isStalled: boolean): string | null {
+function findJobError({ jobs }: MemberReport, isStalled: boolean): string | null {
   if (!jobs?.length) return null;
   if (!isStalled) return "jobs: expected none, since the member is not stalled.";
   const areDistinct = uniqBy(jobs, ({ id }) => id).length === jobs.length;
@@ -34,7 +36,7 @@ function findJobError({ jobs }: AdapterAnswer, isStalled: boolean): string | nul
 }
 
 function findMissingVoters(
-  answer: AdapterAnswer,
+  answer: MemberReport,
   { ops }: Hello,
   isStalled: boolean,
 ): string | null {

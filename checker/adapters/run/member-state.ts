@@ -2,7 +2,7 @@
 
 import { isEqual, union } from "es-toolkit";
 
-import type { AdapterAnswer } from "#checker/adapters/protocol/schema.ts";
+import type { MemberReport } from "#checker/adapters/protocol/schema.ts";
 import type { JobName } from "./schedule.ts";
 
 /** The terms of a log's entries, from the index `first` on. Only a log from which nothing was compacted is empty. */
@@ -64,7 +64,7 @@ export const unstartedState: MemberState = {
  * @param step - The ID of the step that gave the command.
  */
 export function readMemberState(
-  answer: AdapterAnswer,
+  answer: MemberReport,
   before: MemberState,
   step: number,
 ): MemberState {
@@ -103,7 +103,7 @@ const isSameState = (a: MemberState, b: MemberState): boolean =>
   a.jobs === b.jobs &&
   a.note === b.note;
 
-function readJobs(answer: AdapterAnswer, before: readonly Job[], step: number): readonly Job[] {
+function readJobs(answer: MemberReport, before: readonly Job[], step: number): readonly Job[] {
   if (!answer.jobs?.length) return noJobs;
   const named = [...before];
   const jobs = answer.jobs.map(({ id, kind, canFail, note }): Job => {
@@ -117,7 +117,7 @@ function readJobs(answer: AdapterAnswer, before: readonly Job[], step: number): 
   return isEqual(jobs, before) ? before : jobs;
 }
 
-function readLog(answer: AdapterAnswer, before: ReportedLog | undefined): ReportedLog | undefined {
+function readLog(answer: MemberReport, before: ReportedLog | undefined): ReportedLog | undefined {
   if (!answer.log) return undefined;
   const first = answer.first ?? 1;
   // If a snapshot has replaced every entry, nothing shows which term the last one had.

@@ -7,9 +7,14 @@
 import { reportedTermAt, type MemberState } from "./member-state.ts";
 import type { Fail } from "./properties.ts";
 
+interface Witness {
+  readonly id: number;
+  readonly state: MemberState;
+}
+
 export class VoterChecks {
   /** The first member that has reported its voters as of an entry, by that entry's term and index. */
-  readonly #witnesses = new Map<string, { readonly id: number; readonly state: MemberState }>();
+  readonly #witnesses = new Map<number, Map<number, Witness>>();
 
   constructor(private readonly fail: Fail) {}
 
@@ -21,7 +26,8 @@ export class VoterChecks {
     const term = reportedTermAt(log, index);
     if (term === undefined) return;
 
-    const witness = this.#witnesses.getOrInsert(`${term} ${index}`, { id, state: after });
+    const ofTerm = this.#witnesses.getOrInsertComputed(term, () => new Map());
+    const witness = ofTerm.getOrInsert(index, { id, state: after });
     if (hasSameMembers(witness.state, after)) return;
     const other = witness.id === id ? "it" : `member ${witness.id}`;
     this.fail(

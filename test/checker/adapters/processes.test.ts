@@ -7,8 +7,8 @@ import { attempt } from "es-toolkit";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 
-import { formatCommand, parseAnswer } from "#checker/adapters/protocol/lines.ts";
-import type { AdapterAnswer, Command } from "#checker/adapters/protocol/schema.ts";
+import { formatCommand, parseMemberAnswer } from "#checker/adapters/protocol/lines.ts";
+import type { Command } from "#checker/adapters/protocol/schema.ts";
 import { pollUntil, spawnQuorate } from "#test/support/processes.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
 import { slowTest } from "#test/support/suite.ts";
@@ -38,8 +38,8 @@ test("a body comes back byte for byte", async (context) => {
           : `{ "${key}" : ${text} , "to":1,"type":"A"}`,
       );
       const line = `{"x":[{"body":7}],"sent":[${messages.join(", ")}],"applied":[],"leader":false}\r`;
-      const { sent } = parseAnswer(line, command) as AdapterAnswer;
-      const commands = sent!.map(({ body }) =>
+      const { sent } = parseMemberAnswer(line, command);
+      const commands = sent.map(({ body }) =>
         formatCommand({ ...command, message: { from: 2, body } }, 0),
       );
       expect(commands.map((each) => each.split('"from":2,"body":')[1])).toStrictEqual(
