@@ -80,7 +80,9 @@ function explainDecision(
     ? "the logs"
     : conclusion.run?.searches.find((each) => each.growth)?.growth;
   const isOpen = decision.verdict === "unknown" || decision.verdict === "none found";
-  if (growth === undefined || !isOpen || decision.cause === "suspicion") return decision;
+  const isExplained =
+    decision.cause === "suspicion" || hasReason(conclusion.finding, "moreCampaigns");
+  if (growth === undefined || !isOpen || isExplained) return decision;
   return { ...decision, reason: `${decision.reason}, while ${growth} kept growing`, growth };
 }
 
@@ -93,10 +95,10 @@ function describeWithAdvice(reason: Reason, { setup }: Task): string {
   return `${describeReason(reason)}. To allow more than ${capacity}, use --set capacity=${4 * capacity}, which checks only one scenario`;
 }
 
-/** A proof may cover less than its scope. */
+/** A method may cover less than its scope. */
 function narrowBounds(bounds: Bounds, finding: Finding): Bounds {
-  if (finding.verdict !== "holds" || finding.maxNewEntries === undefined) return bounds;
-  return { ...bounds, maxNewEntries: finding.maxNewEntries };
+  if (finding.verdict !== "holds") return bounds;
+  return { ...bounds, ...pickDefined(finding, ["maxNewEntries", "searchedCampaigns"]) };
 }
 
 /** Copies what was found about a property, and how. */
@@ -127,7 +129,9 @@ function collectEvidence(
   if ("estimate" in finding) evidence.recovery = finding.estimate;
 
   const assumptions = listTestedAssumptions(run, setup.variant, finding.property);
-  if (finding.verdict === "holds" && assumptions.length > 0) evidence.assumes = assumptions;
+  // Within a number of campaigns, nothing was renumbered, although the same run may have done that for others.
+  const isUnbounded = finding.verdict === "holds" && finding.searchedCampaigns === undefined;
+  if (isUnbounded && assumptions.length > 0) evidence.assumes = assumptions;
   return evidence;
 }
 

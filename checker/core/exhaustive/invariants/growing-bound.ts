@@ -2,68 +2,82 @@
  * Checks invariants on states with real terms, for any number of campaigns.
  *
  * A user's invariant may say "no term exceeds 160", so its search cannot simply renumber the terms. In a livelock
- * they grow forever, and the search would never end. It therefore allows only so many campaigns, and we
- * double that bound until no execution reaches it, every invariant is decided, or the search becomes too
- * large. In the last case the answer is "no violation within 32 campaigns", and not "holds".
+ * they grow forever, and the search would never end. It therefore allows only so many campaigns. If some execution
+ * reaches that bound, renumbered-search.ts tries to do without one. For the invariants that it leaves open, we
+ * double the bound until no execution reaches it, all are violated, or the search becomes too large.
+ *
+ * In the last case, an invariant "holds up to 16 election rounds". But it stays undecided unless it has been
+ * tried on renumbered states without an objection, or else "no term exceeds 1,000" would pass.
  */
 
 import { partition } from "es-toolkit";
 
-import { overrideSearchConfig } from "#model/cluster/config.ts";
-import {
-  hasReason,
-  isViolated,
-  listReasons,
-  weaken,
-  type Finding,
-} from "#checker/core/findings/finding.ts";
+import { isResourceLimit } from "#checker/core/explore/limits.ts";
+import { isViolated, listReasons, weaken, type Finding } from "#checker/core/findings/finding.ts";
 import type { MethodOutcome } from "#checker/core/findings/method.ts";
-import type { Reason } from "#checker/core/findings/reasons.ts";
+import type { Property } from "#checker/core/properties/properties.ts";
+import { overrideSearchConfig } from "#model/cluster/config.ts";
+import type { RenumberedOutcome } from "./renumbered-search.ts";
 import type { InvariantRequest } from "./request.ts";
 
-/** The state limit of a search beyond the first bound, unless the user sets one. It takes seconds. */
-const maxStatesAfterDoubling = 150_000;
+// These limits on states apply unless the user or the suite sets one.
 
-type Search = (request: InvariantRequest) => Promise<MethodOutcome>;
+/** The livelock of etcd 3.1.4 has 650,000 states within eight campaigns, which take several seconds. */
+const maxStatesAfterDoubling = 700_000;
+/** It has 210,000 renumbered states, or 1.3 million if the terms of old entries matter. */
+const maxRenumberedStates = 1_500_000;
+
+type Search<Outcome = MethodOutcome> = (request: InvariantRequest) => Promise<Outcome>;
 
 /**
  * @param request - Its setup must have the first bound on campaigns.
- * @param prove - Is tried once that bound is reached. It returns the invariants that hold without any bound.
+ * @param searchRenumbered - Is tried once that bound is reached.
  */
 export async function searchWithGrowingBound(
   request: InvariantRequest,
   search: Search,
-  prove?: Search,
+  searchRenumbered?: Search<RenumberedOutcome>,
 ): Promise<MethodOutcome> {
   const outcome = await search(request);
   const { stopReason, boundHits } = outcome.searches[0]!;
   if (stopReason !== null || !boundHits?.["campaigns"]) return outcome;
 
   const candidates = outcome.findings.filter(({ verdict }) => verdict === "holds");
-  const proof = candidates.length > 0 ? await prove?.(narrowTo(candidates, request)) : undefined;
-  if (!proof?.findings.length)
-    return explainStoppedProof(await searchBeyondBound(request, search, outcome), proof);
+  if (searchRenumbered === undefined || candidates.length === 0)
+    return await searchBeyondBound(request, search, outcome);
 
-  const isProved = ({ property }: Finding) =>
-    proof.findings.some((each) => each.property === property);
-  const [proved, others] = partition(outcome.findings, isProved);
+  const renumbered = await searchRenumbered(narrowTo(candidates, request, maxRenumberedStates));
+  const [proved, others] = partition(outcome.findings, isAmong(renumbered.proved));
   const rest = await searchBeyondBound(request, search, { ...outcome, findings: others });
+
+  // A search that has run out of time might have found a violation on a faster machine.
+  const isCutShort = [...renumbered.searches, ...rest.searches].some(({ stopReason }) =>
+    isResourceLimit(stopReason),
+  );
+  const mayHold = isAmong(isCutShort ? [] : renumbered.unrefuted);
   return {
-    findings: [...proved, ...rest.findings],
-    searches: [...proof.searches, ...rest.searches],
+    findings: [...proved, ...rest.findings.map((each) => (mayHold(each) ? holdUpTo(each) : each))],
+    searches:
+      proved.length > 0 || isCutShort ? [...renumbered.searches, ...rest.searches] : rest.searches,
   };
 }
 
-/** Without this, a user would look for the cause in the invariant, and not in the size of the scenario. */
-function explainStoppedProof(outcome: MethodOutcome, proof?: MethodOutcome): MethodOutcome {
-  const stopped = proof?.searches.find(({ stopReason }) => stopReason === "states");
-  if (stopped === undefined) return outcome;
+const isAmong =
+  (properties: readonly Property[]) =>
+  ({ property }: Finding): boolean =>
+    properties.includes(property);
 
-  const explain = (reason: Reason): Reason =>
-    reason.kind === "moreCampaigns" ? { ...reason, gaveUpAt: stopped.states } : reason;
-  const findings = outcome.findings.map((each) => weaken(each, listReasons(each).map(explain)));
-  return { ...outcome, findings };
+/** If a finding is undecided only because more campaigns are possible, it holds for those that were searched. */
+function holdUpTo(finding: Finding): Finding {
+  const searchedCampaigns = findSearchedCampaigns(finding);
+  if (searchedCampaigns === undefined) return finding;
+  const note = `the cluster can campaign forever, so its terms grow without end. To search further, use --set maxCampaigns=${2 * searchedCampaigns}`;
+  const notes = [...(finding.notes ?? []), note];
+  return { property: finding.property, verdict: "holds", searchedCampaigns, notes };
 }
+
+const findSearchedCampaigns = (finding: Finding): number | undefined =>
+  listReasons(finding).find((reason) => reason.kind === "moreCampaigns")?.searched;
 
 /** @param outcome - That of the request's own bound, which some execution has reached. */
 async function searchBeyondBound(
@@ -75,7 +89,7 @@ async function searchBeyondBound(
   if (open.length === 0) return outcome;
 
   const bound = request.setup.searchConfig.bounds.maxCampaigns!;
-  const doubled = withBound(narrowTo(open, request), 2 * bound);
+  const doubled = withBound(narrowTo(open, request, maxStatesAfterDoubling), 2 * bound);
   // Twice the campaigns are unlikely to fit where twice the states would not.
   const mayFit = 2 * outcome.searches[0]!.states <= doubled.limits.options.maxStates;
   const larger = mayFit ? await searchWithGrowingBound(doubled, search) : null;
@@ -87,14 +101,17 @@ async function searchBeyondBound(
   return { findings: [...violated, ...findings], searches: (larger ?? outcome).searches };
 }
 
-/** Returns a request for the properties of some findings. */
-function narrowTo(open: readonly Finding[], request: InvariantRequest): InvariantRequest {
+/** Returns a request for the properties of some findings. It gets `maxStates` unless it has such a limit. */
+function narrowTo(
+  open: readonly Finding[],
+  request: InvariantRequest,
+  maxStates: number,
+): InvariantRequest {
   const { properties, limits } = request;
-  const hasLimit = limits.options.maxStates !== Infinity;
   return {
     ...request,
     properties: properties.filter((asked) => open.some(({ property }) => property === asked)),
-    limits: hasLimit ? limits : limits.with({ maxStates: maxStatesAfterDoubling }),
+    limits: limits.options.maxStates === Infinity ? limits.with({ maxStates }) : limits,
   };
 }
 
@@ -105,7 +122,7 @@ function withBound(request: InvariantRequest, maxCampaigns: number): InvariantRe
 
 /** Returns the finding of the largest bound whose search has finished. `finding` is that of `bound`. */
 function selectWidest(finding: Finding, later: Finding | undefined, bound: number): Finding {
-  if (later && (later.verdict !== "undecided" || hasReason(later, "moreCampaigns"))) return later;
+  if (later && (later.verdict !== "undecided" || findSearchedCampaigns(later))) return later;
   if (finding.verdict === "undecided") return finding;
   return weaken(finding, [{ kind: "moreCampaigns", searched: bound }]);
 }

@@ -7,165 +7,162 @@
  * ## Why this is sound
  *
  * No other reduction applies. So if the search reaches no bound, each reachable state and step has a renumbered
- * one in the graph, which differs from it in two ways:
+ * one in the graph. What the invariant sees of that differs in three ways:
  *
  * 1. Its terms and indexes have other values, but the same order. We assume that the invariant only compares them,
- *    as we do for a module, and the verdict says so. To test that, the invariant also sees each state with the
- *    shortest and with huge distances wherever the true ones are lost, and some states with its own constants
- *    there. So "no term exceeds 1,000" does not pass, and nor does "no term is 1,000 ahead of its log".
- * 2. Old terms may be merged, and their runs joined. With `copiesTerms`, that spares each term at which an index
- *    of the state points, and the others are marked. An invariant that reads entries with a mark is left undecided.
+ *    as we do for a module, and the verdict says so. number-trials.ts tests that.
+ * 2. Old terms may be merged, and their runs joined. So each term that may stand for several is hidden.
+ * 3. At first, timers and messages are hidden too, so that one call of the invariant covers a hundred states.
  *
- * A violation here may be one of no real state, so it only leaves the invariant undecided too.
+ * An invariant is pure, so it cannot depend on a value that it does not read. If it reads a hidden one, the search
+ * begins again with more {@link Detail}. If there is no more, the invariant is left open, as one is that goes
+ * through the runs of a growing log. So is one that objects, because that may be to a state that is not real.
  */
 
-import { cloneDeepWith, memoize } from "es-toolkit";
+import { cloneDeepWith } from "es-toolkit";
 
 import { explainIncompleteSearch } from "#checker/core/exhaustive/incompleteness.ts";
 import { toStatistics } from "#checker/core/exhaustive/search-snapshot.ts";
 import { exploreStateSpace } from "#checker/core/explore/explore.ts";
 import type { MethodOutcome } from "#checker/core/findings/method.ts";
 import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
-import { mergedEntries } from "#checker/core/properties/user-code/strict-view.ts";
-import { isUserProperty } from "#checker/core/properties/user-code/user-property.ts";
-import { changeMemberView, type MemberView } from "#checker/core/properties/user-code/views.ts";
+import { hideValue, type HiddenValue } from "#checker/core/properties/user-code/strict-view.ts";
+import {
+  changeMemberView,
+  hideTimers,
+  type MemberView,
+} from "#checker/core/properties/user-code/views.ts";
 import { TermNormalizationError } from "#checker/core/variant-steps/step-call.ts";
 import { overrideSearchConfig } from "#model/cluster/config.ts";
-import {
-  logIndexFieldNames,
-  mapNumericFields,
-  termFieldNames,
-} from "#model/cluster/keys/numbered-fields.ts";
-import type { ObservableMemberState } from "#model/cluster/member.ts";
-import { memoizeByObject } from "#model/memoize.ts";
+import { termFieldNames } from "#model/cluster/keys/numbered-fields.ts";
+import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
+import { mayCopyTerms } from "#model/cluster/variants/variant-modules.ts";
 import type { LogEntryRun } from "#model/raft/node.ts";
-import { isMergedTerm, termBlock } from "#model/reductions/dead-terms.ts";
-import { splitIntoGaps } from "#model/reductions/gaps.ts";
-import { UsageError } from "#traces/util/usage-error.ts";
+import { isMergedTerm } from "#model/reductions/dead-terms.ts";
+import { withNumberTrials } from "./number-trials.ts";
 import { createModel, type InvariantRequest } from "./request.ts";
 
-/** Returns a finding for each invariant that holds. The request's setup must have no reduction. */
-export async function searchRenumberedStates(request: InvariantRequest): Promise<MethodOutcome> {
-  const overrides = { termNormalization: true, maxCampaigns: null };
-  const searchConfig = overrideSearchConfig(request.setup.searchConfig, overrides);
-  const setup = { ...request.setup, searchConfig, copiesTerms: true };
-  const properties = request.properties.map(withTrials);
-  const { cluster, tests, limits } = createModel({ ...request, setup, properties }, "states");
+export interface RenumberedOutcome {
+  /** The invariants that hold for any number of campaigns. */
+  readonly proved: readonly ClusterInvariant[];
+  /** All that have not objected. Some may have read merged terms, or the search may be incomplete. */
+  readonly unrefuted: readonly ClusterInvariant[];
+  readonly searches: MethodOutcome["searches"];
+}
 
-  try {
-    const explored = await exploreStateSpace(cluster, { properties: tests, limits });
-    const isComplete = explainIncompleteSearch(explored).length === 0;
-    const held = request.properties.filter((_, i) => isComplete && !explored.violations[i]);
-    return {
-      findings: held.map((property) => ({ property, verdict: "holds" })),
-      searches: [toStatistics({ setup, cluster, explored })],
-    };
-  } catch (error) {
-    if (error instanceof TermNormalizationError) return { findings: [], searches: [] };
-    throw error;
+/**
+ * What a search shows only once an invariant has asked for it. Without "oldTerms", every term below those of the
+ * members is hidden. With it, the search has `copiesTerms`: it spares each term at which an index of the state points,
+ * and marks the merged ones. That takes up to six times the states.
+ */
+type Detail = "oldTerms" | "timersAndMessages";
+
+/** The request's setup must have no reduction. */
+export async function searchRenumberedStates(
+  request: InvariantRequest,
+): Promise<RenumberedOutcome> {
+  const details = new Set<Detail>(mayCopyTerms(request.setup) ? ["oldTerms"] : []);
+  for (;;) {
+    try {
+      const outcome = await searchWithDetails(request, details);
+      if (typeof outcome !== "string") return outcome;
+      details.add(outcome);
+    } catch (error) {
+      if (!(error instanceof TermNormalizationError)) throw error;
+      // The module has failed its audit, perhaps only because it copies old terms.
+      if (details.has("oldTerms")) return { proved: [], unrefuted: [], searches: [] };
+      details.add("oldTerms");
+    }
   }
 }
 
-type Objection = ReturnType<NonNullable<ClusterInvariant["checkState"]>>;
+/** Returns the outcome, or a further detail as soon as an invariant reads it. */
+async function searchWithDetails(
+  request: InvariantRequest,
+  details: ReadonlySet<Detail>,
+): Promise<RenumberedOutcome | Detail> {
+  let missing: Detail | undefined;
+  // An invariant may catch the error, so the reads are counted.
+  let hiddenReads = 0;
+  const hide = (detail: Detail) =>
+    hideValue(() => {
+      hiddenReads += 1;
+      if (!details.has(detail)) missing = detail;
+    });
 
-/** One choice of the numbers that renumbering has lost. */
-interface Trial {
-  /** The length of each large gap, and the distance between two dead terms. */
-  readonly gap: number;
-  /** The lowest term of a member, unless the dead terms need more room. */
-  readonly lowestTerm: number;
-}
+  const copiesTerms = details.has("oldTerms");
+  const showsAll = details.has("timersAndMessages");
+  const oldTerm = hide("oldTerms");
+  const hideMerged = (view: MemberView, lowest: number) =>
+    hideTerms(view, copiesTerms ? isMergedTerm : (term) => term > 0 && term < lowest, oldTerm);
 
-const trialsOfEveryState: readonly Trial[] = [
-  { gap: 1, lowestTerm: 0 },
-  { gap: 2 ** 40, lowestTerm: 0 },
-];
-
-/** Returns an invariant of renumbered states, which is violated if the user's objects to any trial. */
-function withTrials(invariant: ClusterInvariant): ClusterInvariant {
-  const { checkState, checkTransition } = invariant;
-  const constants = isUserProperty(invariant) ? invariant.listConstants() : [];
-  const ofConstants = constants
-    .filter((constant) => constant >= 2 && constant < 2 ** 40)
-    .flatMap((constant) => [constant - 1, constant, constant + 1])
-    .flatMap((value) => [
-      { gap: value, lowestTerm: 0 },
-      { gap: 1, lowestTerm: value },
-    ]);
-  const getConverter = memoize((trial: Trial) =>
-    memoize((lowest: number) =>
-      memoizeByObject((member: ObservableMemberState) =>
-        changeMemberView(member, (view) => undoRenumbering(view, trial, lowest)),
-      ),
-    ),
+  const refuted = new Set<ClusterInvariant>();
+  const properties = request.properties.map((invariant) =>
+    withNumberTrials(showsAll ? invariant : withStuttering(invariant), {
+      prepare: hideMerged,
+      takesTurns: showsAll,
+      runTrial(check) {
+        const before = hiddenReads;
+        const objection = check();
+        if (hiddenReads > before) return "it reads a hidden value";
+        if (objection !== null) refuted.add(invariant);
+        return objection;
+      },
+    }),
   );
 
-  let calls = 0;
-  function tryAll(
-    members: readonly ObservableMemberState[],
-    check: (concrete: ObservableMemberState[]) => Objection,
-  ): Objection {
-    calls += 1;
-    const lowest = Math.min(...members.map(({ term }) => term));
-    const turn = calls % Math.max(1, ofConstants.length);
-    for (const trial of [...trialsOfEveryState, ...ofConstants.slice(turn, turn + 1)]) {
-      const objection = catchObjection(() => check(members.map(getConverter(trial)(lowest))));
-      if (objection !== null) return objection;
-    }
-    return null;
-  }
+  const overrides = { termNormalization: true, maxCampaigns: null };
+  const searchConfig = overrideSearchConfig(request.setup.searchConfig, overrides);
+  const setup = { ...request.setup, searchConfig, copiesTerms };
+  const { cluster, tests, limits } = createModel({ ...request, setup, properties }, "states");
+  const explored = await exploreStateSpace(
+    showsAll ? cluster : hideTimersAndMessages(cluster, hide("timersAndMessages")),
+    { properties: tests, limits, isDecided: () => missing !== undefined },
+  );
+  if (missing !== undefined) return missing;
 
+  const isComplete = explainIncompleteSearch(explored).length === 0;
   return {
-    ...invariant,
-    checkState:
-      checkState &&
-      ((state) =>
-        tryAll(state.localStates, (localStates) => checkState({ ...state, localStates }))),
-    checkTransition:
-      checkTransition &&
-      ((...step) => tryAll(step, ([before, after]) => checkTransition(before!, after!))),
-    // The exact search has shown that already.
-    relevant: () => true,
+    proved: request.properties.filter((_, i) => isComplete && !explored.violations[i]),
+    unrefuted: request.properties.filter((invariant) => !refuted.has(invariant)),
+    searches: [toStatistics({ setup, cluster, explored })],
   };
 }
 
-/** An invariant may read merged entries, or throw on numbers that no real state has. */
-function catchObjection(check: () => Objection): Objection {
-  try {
-    return check();
-  } catch (error) {
-    if (error instanceof UsageError) return error.message;
-    throw error;
-  }
+/** The explorer skips a step that changes only what is hidden, so we show such a step in each state instead. */
+function withStuttering(invariant: ClusterInvariant): ClusterInvariant {
+  const { checkState, checkTransition } = invariant;
+  if (checkTransition === null) return invariant;
+  return {
+    ...invariant,
+    checkState: (state) =>
+      checkState?.(state) ??
+      state.localStates.map((member) => checkTransition(member, member)).find(Boolean) ??
+      null,
+  };
 }
 
-const numberedFields = new Set([...termFieldNames, ...logIndexFieldNames]);
+const hideTimersAndMessages = (
+  cluster: ClusterTransitionSystem,
+  hidden: HiddenValue,
+): ClusterTransitionSystem => ({
+  ...cluster,
+  observe: (processIndex, member) =>
+    changeMemberView(cluster.observe(processIndex, member), (view) => ({
+      ...hideTimers(view, hidden),
+      inbox: hidden as never,
+    })),
+});
 
-/** @param lowest - The lowest term of the members that the invariant is shown. */
-function undoRenumbering(view: MemberView, { gap, lowestTerm }: Trial, lowest: number): MemberView {
-  const deadTerms = splitNumber(lowest).small;
-  function spreadTerm(term: number): number {
-    const { small, largeGaps } = splitNumber(term);
-    return small + Math.min(small, deadTerms) * (gap - 1) + largeGaps * Math.max(gap, 3);
-  }
-  const shift = Math.max(0, lowestTerm - spreadTerm(lowest));
-
-  return mapNumericFields(hideMergedEntries(view), numberedFields, (number, field) => {
-    if (number === 0) return 0;
-    if (termFieldNames.has(field)) return spreadTerm(number) + shift;
-    const { small, largeGaps } = splitNumber(number);
-    return small + largeGaps * Math.max(gap, 2);
-  });
-}
-
-/** The block of a term is only its mark. */
-const splitNumber = (number: number) => splitIntoGaps(number % termBlock);
-
-const hideMergedEntries = (view: MemberView): MemberView =>
+/** A list of runs is hidden as a whole, because those of merged terms are joined. */
+const hideTerms = (
+  view: MemberView,
+  mayBeMerged: (term: number) => boolean,
+  hidden: HiddenValue,
+): MemberView =>
   cloneDeepWith(view, (value: unknown, field) => {
     const isRuns = (field === "runs" || field === "entries") && Array.isArray(value);
     const isTerm = termFieldNames.has(String(field)) && typeof value === "number";
-    if (isRuns && (value as LogEntryRun[]).some(({ term }) => isMergedTerm(term)))
-      return mergedEntries;
-    return isTerm && isMergedTerm(value) ? mergedEntries : undefined;
+    if (isRuns && (value as LogEntryRun[]).some(({ term }) => mayBeMerged(term))) return hidden;
+    return isTerm && mayBeMerged(value) ? hidden : undefined;
   });

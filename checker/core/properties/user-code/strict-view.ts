@@ -20,11 +20,23 @@ import { findNearestName } from "#traces/util/suggest.ts";
 
 export class UnknownFieldError extends Error {}
 
-/** Stands for the value of a timer that the search does not track. To read it is an error too. */
-export const untrackedTimer = Symbol("untracked timer");
+/** Takes the place of a field's value. A strict view calls it with the name of the field when that is read. */
+export type HiddenValue = (field: string) => never;
 
-/** Stands for entries whose terms a search has merged. To read them is an error too. */
-export const mergedEntries = Symbol("merged entries");
+/** Stands for the value of a timer that the search does not track. */
+export const untrackedTimer: HiddenValue = (field) => {
+  throw new UnknownFieldError(
+    `"${field}", which has no value in this scenario, because a timer may expire at any time. Check a scenario that counts ticks, such as rejoin`,
+  );
+};
+
+/** Returns what stands for a value that a search leaves out, so that it learns whether a property needs it. */
+export const hideValue =
+  (onRead: () => void): HiddenValue =>
+  (field) => {
+    onRead();
+    throw new UnknownFieldError(`"${field}", which this search leaves out`);
+  };
 
 type OptionalField<T> = {
   [Field in keyof T]-?: undefined extends T[Field] ? Field : never;
@@ -78,12 +90,9 @@ export const rejectUnknownFields = <T extends object>(object: T, holder: string)
   new Proxy(object, {
     get(target, field) {
       const value: unknown = target[field as keyof T];
-      if (value === untrackedTimer)
-        throw new UnknownFieldError(
-          `"${String(field)}", which has no value in this scenario, because a timer may expire at any time. Check a scenario that counts ticks, such as rejoin`,
-        );
-      if (value === mergedEntries)
-        throw new UnknownFieldError(`"${String(field)}", of which the search has merged old terms`);
+      // Any other function is a method of an array or an object.
+      if (typeof value === "function" && Object.hasOwn(target, field))
+        return (value as HiddenValue)(String(field));
       if (value !== undefined || typeof field === "symbol" || field === "toJSON") return value;
       if (Array.isArray(target)) {
         // `members[7]`, and `members[i]` with an undefined `i`, are failed lookups and no misspellings.

@@ -31,7 +31,12 @@ import { nameMembers, type Named } from "#traces/format/member-names.ts";
 import type { TraceMemberState } from "#traces/format/model-schema.ts";
 import { toTraceMemberState } from "#traces/format/record.ts";
 import { freeze } from "#traces/util/freeze.ts";
-import { rejectUnknownFields, toStrictView, untrackedTimer } from "./strict-view.ts";
+import {
+  rejectUnknownFields,
+  toStrictView,
+  untrackedTimer,
+  type HiddenValue,
+} from "./strict-view.ts";
 
 /** A frozen view of a state, in which members are identified by name. */
 export interface StateView {
@@ -121,14 +126,14 @@ const toEnvironmentView = ({ remainingBudget }: ClusterEnvironment): Environment
 export const toStrictMemberView = (member: Member, cluster: ViewedCluster): MemberView =>
   toStrictView(toMemberView(member, cluster), "members");
 
-/** Hides the placeholders of model/cluster/timers/free-timers.ts, which would decide a property by accident. */
-function hideTimers(view: MemberView): MemberView {
-  const hidden = {
-    electionElapsed: untrackedTimer,
-    heartbeatElapsed: untrackedTimer,
-    progress: view.progress.map((peer) => ({ ...peer, recentActive: untrackedTimer })),
+/** Hides all that a clock changes. */
+export function hideTimers(view: MemberView, hidden: HiddenValue): MemberView {
+  const timers = {
+    electionElapsed: hidden,
+    heartbeatElapsed: hidden,
+    progress: view.progress.map((peer) => ({ ...peer, recentActive: hidden })),
   };
-  return { ...view, ...hidden } as unknown as MemberView;
+  return { ...view, ...timers } as unknown as MemberView;
 }
 
 export const toStrictEnvironmentView = (shared: ClusterEnvironment): EnvironmentView =>
@@ -171,7 +176,8 @@ export const withFullStateObservation = (
     const view = toMemberView(member, cluster);
     return {
       ...cluster.observe(processIndex, member),
-      ...carryView(cluster.hasFreeTimers ? hideTimers(view) : view, "members"),
+      // The placeholders of model/cluster/timers/free-timers.ts would decide a property by accident.
+      ...carryView(cluster.hasFreeTimers ? hideTimers(view, untrackedTimer) : view, "members"),
     };
   },
   observeShared: (environment): ObservableEnvironmentState & WithView<EnvironmentView> => ({

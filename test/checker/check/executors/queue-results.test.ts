@@ -144,10 +144,13 @@ test("bounds come from the task, and nested text is escaped but keeps its lines"
   ]);
 });
 
-test("the bound of a proof is kept, since the task does not have it", () => {
-  const [result] = readAllResults([{ ...plain, bounds: { maxNewEntries: 2 } }], task);
-  expect(result!.bounds).toMatchObject({ maxNewEntries: 2 });
-});
+test.for([{ maxNewEntries: 2 }, { searchedCampaigns: 8 }])(
+  "a method's own bound %j is kept, since the task does not have it",
+  (bounds) => {
+    const [result] = readAllResults([{ ...plain, bounds }], task);
+    expect(result!.bounds).toMatchObject(bounds);
+  },
+);
 
 const isAccepted = (fields: object) =>
   attempt(() => readAllResults([{ ...plain, ...fields }], task))[0] === null;

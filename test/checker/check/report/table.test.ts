@@ -155,6 +155,12 @@ test("safety has a proof's bound even if only one of its invariants does", () =>
   expect(describeCell(cell!)).toBe("holds up to 2 new entries");
 });
 
+const inFewRounds: Result = { ...safe, bounds: { ...safe.bounds, searchedCampaigns: 8 } };
+
+test("an invariant that was searched only for some campaigns has that bound", () => {
+  expect(describeCell(inFewRounds)).toBe("holds up to 8 election rounds");
+});
+
 const usual = "rejoin: 3 members, instant messages, no new faults or requests.";
 const except = (cell: string) => usual.replace(":", `, except where the table says "${cell}":`);
 
@@ -168,6 +174,7 @@ test.for<[string, Result[]]>([
     [safe, sampled, simulated(1)],
   ],
   [`Every interleaving of ${except("unknown")}`, [safe, undecided("StepDowns")]],
+  [`In ${usual}`, [inFewRounds]],
   [`In ${usual}`, [panic, undecided("StepDowns")]],
   [
     `In ${usual} "New entries" are those beyond the end of the longest initial log. The proof of safety covers no execution with more of them, unless you raise --max-entries.`,

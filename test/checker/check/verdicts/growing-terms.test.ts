@@ -1,12 +1,11 @@
 /** Tests the searches of clusters in which terms, or something else, grow without end. */
 
-import { chunk } from "es-toolkit";
+import { attempt, chunk } from "es-toolkit";
 import { expect, test } from "vitest";
 
 import { ignore, stepDown, type VariantModule } from "#checker/api.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
-import { hasReason, listReasons } from "#checker/core/findings/finding.ts";
-import { describeReason } from "#checker/core/findings/reasons.ts";
+import { hasReason, type Holds } from "#checker/core/findings/finding.ts";
 import type { UserProperty } from "#checker/core/properties/user-code/user-property.ts";
 import type { MemberView } from "#checker/core/properties/user-code/views.ts";
 import { toVariant, type ModelConfig } from "#checker/library/arguments.ts";
@@ -92,20 +91,20 @@ async function decide(model: ModelConfig, property: UserProperty, maxStates = 40
 }
 
 slowTest("an invariant that only compares terms is decided", async () => {
-  expect((await decide(livelocking, followsPhantom)).verdict).toBe("holds");
+  const finding = await decide(livelocking, followsPhantom);
+  expect(finding.verdict).toBe("holds");
+  expect(finding).not.toHaveProperty("searchedCampaigns");
   expect((await decide({ ...livelocking, variant: "etcd-3.1.4" }, followsPhantom)).verdict).toBe(
     "violated",
   );
 });
 
-extendedTest(
-  "if the search for any number of campaigns is too large, the reason says so",
-  async () => {
-    const always = forbid(() => false);
-    const [reason] = listReasons(await decide({ variant: "etcd-3.1.4" }, always, 90_000));
-    expect(describeReason(reason!)).toMatch(/any number of them gave up at 9\d,\d{3} states/);
-  },
-);
+extendedTest("so is one in the large livelock of etcd 3.1.4", async () => {
+  const votesForOther = forbid(({ role, vote, name }) => role === "leader" && vote !== name);
+  const finding = await decide({ variant: "etcd-3.1.4" }, votesForOther, Infinity);
+  expect(finding.verdict).toBe("holds");
+  expect(finding).not.toHaveProperty("searchedCampaigns");
+});
 
 /** Each leader resigns at its first tick, so the logs grow with the terms. */
 const resigning: ModelConfig = {
@@ -126,12 +125,61 @@ extendedTest("an invariant is decided while the logs grow too", async () => {
     5000,
   );
   expect(finding.verdict).toBe("holds");
+  expect(finding).not.toHaveProperty("searchedCampaigns");
+});
+
+const hasFallingTerms = forbid(({ log }) =>
+  log.runs.some(({ term }, i) => i > 0 && term < log.runs[i - 1]!.term),
+);
+
+extendedTest("one that reads all entries of a growing log holds up to a stated bound", async () => {
+  const finding = await decide(resigning, hasFallingTerms, 5000);
+  const { searchedCampaigns } = finding as Holds;
+  expect(searchedCampaigns).toBeGreaterThanOrEqual(4);
+  expect(finding.notes!.join()).toContain(`--set maxCampaigns=${2 * searchedCampaigns!}`);
+
+  const exact = await decide({ ...resigning, maxCampaigns: searchedCampaigns! }, hasFallingTerms);
+  expect(exact.verdict).toBe("holds");
+});
+
+extendedTest("it does not if the search is interrupted, which may hide a violation", async () => {
+  async function decideWithin(maxPolls: number) {
+    let polls = 0;
+    const isInterrupted = () => ++polls > maxPolls;
+    const limits = new Limits({ maxStates: 5000, nowMs: () => 0, isInterrupted });
+    const { verdicts } = await checkCore(resigning, [hasFallingTerms], { limits });
+    return { verdicts, polls };
+  }
+  const whole = await decideWithin(Infinity);
+  expect(whole.verdicts).toEqual(["holds"]);
+  expect((await decideWithin(whole.polls - 5)).verdicts).toEqual(["undecided"]);
 });
 
 extendedTest.for<[string, UserProperty]>([
   ["a limit on terms", forbid(({ term }) => term > 10 ** 9)],
   ["a limit on indexes", forbid(({ index }) => index > 10 ** 9)],
-  ["the number of runs", forbid(({ log }) => log.runs.length > 5000)],
+  ["a limit on the terms of runs", forbid(({ log }) => log.runs.some(({ term }) => term > 5000))],
+  [
+    "a limit on the terms of messages",
+    forbid(({ inbox }) => inbox.some(({ term }) => term > 5000)),
+  ],
+  [
+    "such a limit in a try block",
+    forbid((member) => attempt(() => member.inbox.some(({ term }) => term > 5000))[1] === true),
+  ],
+  [
+    "a step that changes only a timer",
+    {
+      name: "Mine",
+      description: "",
+      checkTransition(before, after) {
+        const fields = ["term", "role", "lead", "vote", "index", "commit"] as const;
+        const isIdle = before.role === "follower" && fields.every((f) => before[f] === after[f]);
+        const ticks = isIdle && after.electionElapsed > before.electionElapsed;
+        return ticks && after.term > 5000 ? "bad" : null;
+      },
+    },
+  ],
   [
     "one term",
     {
