@@ -41,7 +41,9 @@ export const optionalOpDescriptions = {
   addLearner: "Make the spare `arg` a learner, which `add` may promote",
   remove:
     "Remove the voter or learner `arg`. It still gets commands. If your library shuts it down, answer with its last state and no messages",
-  rejoin: "This is no command. It lets `add` name a member that was removed, and kept its storage",
+  demote: "Make the voter `arg` a learner",
+  rejoin:
+    "This is no command. It lets `add` name a member that was removed or demoted, and kept its storage",
   transfer: "Hand the leadership to `arg`",
   stall:
     "Its disk and its state machine complete no job until the command `sync`, which finishes all jobs and ends the stall. A `restart` loses them, and ends it too",
@@ -126,6 +128,10 @@ export const helloSchema = Type.Object({
     Type.Array(stringEnum("propose", "read")),
     "The requests, of `propose` and `read`, whose client always gets an answer unless its member restarts. Report each in `acked`, `refused`, `reads` or `unknown`, also if the member turns it away at once",
   ),
+  forwards: optional(
+    Type.Array(stringEnum("propose", "read", "transfer")),
+    "The requests, of `propose`, `read` and `transfer`, that also succeed at a follower or a learner",
+  ),
   clusters: optional(
     flagSchema,
     "`true` if you keep a separate cluster for each value of `cluster`. That is several times as fast, and a seed then repeats a search with any `--jobs`",
@@ -140,7 +146,7 @@ export const helloSchema = Type.Object({
   ),
   limits: optional(
     Type.Array(stringEnum("two-voters", "own-quorums")),
-    "`two-voters` excuses a cluster without a leader if one of two voters has removed itself, and the other has not learned of it. `own-quorums` says that a quorum is not simply a majority",
+    "`two-voters` excuses a cluster without a leader if a voter has removed itself, and another has not learned of it and needs its vote. `own-quorums` says that a quorum is not simply a majority",
   ),
   version: Type.Optional(
     field(

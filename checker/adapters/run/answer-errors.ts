@@ -7,7 +7,7 @@ import { uniqBy } from "es-toolkit";
 
 import type { MemberReport, Hello } from "#checker/adapters/protocol/schema.ts";
 
-export const membershipOps: readonly string[] = ["add", "addLearner", "remove"];
+export const membershipOps: readonly string[] = ["add", "addLearner", "demote", "remove"];
 
 /** Says what is wrong with an answer that matches the schema, or returns null. */
 export const findAnswerError = (

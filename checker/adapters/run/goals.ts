@@ -10,8 +10,8 @@ import { formatList } from "#traces/util/format.ts";
 import type { CalmCluster } from "./calm-cluster.ts";
 import { describeGaps, findGaps } from "./gaps.ts";
 import type { PropertyName } from "./properties.ts";
+import { hasStrandedVoter } from "./quorums.ts";
 import type { Run } from "./run.ts";
-import { hasStrandedVoter } from "./stranded-voter.ts";
 
 /** Something that the cluster must achieve while it has a leader. */
 export interface RunGoal {
@@ -20,7 +20,7 @@ export interface RunGoal {
   /** Default: EventuallyRecovers. */
   readonly property?: PropertyName;
   readonly isReached: () => boolean;
-  /** Makes a request of the leader. */
+  /** Makes the request. */
   readonly ask?: () => Promise<void>;
   /** Whether that request is a write. None of those is lost on purpose, since their elections are counted. */
   readonly asksForWrite?: boolean;
@@ -36,7 +36,7 @@ const election = { name: "leader", describeLack: () => "no leader is elected" };
 /**
  * Lets time pass until there is a leader and the goal is reached.
  *
- * @returns False if the cluster is stuck, but the user has excused that.
+ * @returns False if the cluster has lost its quorum, or is stuck and the user has excused that.
  */
 export async function reachGoal(cluster: CalmCluster, goal: RunGoal): Promise<boolean> {
   const { run, electionTicks } = cluster;
@@ -48,6 +48,7 @@ export async function reachGoal(cluster: CalmCluster, goal: RunGoal): Promise<bo
   const client = new Client(cluster, goal);
   let ledAt = -Infinity;
   for (; cluster.now < end && cluster.floodedTicks < lastFlood; await cluster.tick()) {
+    if (cluster.mayLackQuorum) return false;
     if (cluster.leader === 0) continue;
     if (goal.isReached()) return true;
     ledAt = cluster.now;

@@ -139,6 +139,23 @@ function keepIfEqual(
 export const listAllVoters = ({ voters = [], outgoing = [] }: MemberState): number[] =>
   union(voters, outgoing);
 
+/** Tests whether these members are a majority of the voters that a member knows, in both halves if it has two. */
+export function isQuorumOf(
+  { voters = [], outgoing = [] }: MemberState,
+  ids: readonly number[],
+): boolean {
+  const isMajority = (half: readonly number[]): boolean =>
+    2 * half.filter((id) => ids.includes(id)).length > half.length;
+  return isMajority(voters) && (outgoing.length === 0 || isMajority(outgoing));
+}
+
+/** Tests whether a member's log is more up to date than another's (Raft §5.4.1), as far as both are reported. */
+export function hasBetterLog(a: MemberState, b: MemberState): boolean {
+  if (a.log === undefined || b.log === undefined) return a.applied.length > b.applied.length;
+  const difference = (a.log.terms.at(-1) ?? 0) - (b.log.terms.at(-1) ?? 0);
+  return difference === 0 ? lastIndexOf(a.log) > lastIndexOf(b.log) : difference > 0;
+}
+
 export const lastIndexOf = ({ first, terms }: ReportedLog): number => first + terms.length - 1;
 
 /** Returns undefined for an entry that the log lacks, or has compacted. */

@@ -32,6 +32,7 @@ export const stepOps = [
   "finish",
   "fail",
   "suspect",
+  "demote",
 ] as const;
 export type StepOp = (typeof stepOps)[number];
 
@@ -39,6 +40,7 @@ export type StepOp = (typeof stepOps)[number];
 export const opsAboutMembers: readonly StepOp[] = [
   "add",
   "addLearner",
+  "demote",
   "remove",
   "transfer",
   "disconnect",
@@ -79,7 +81,7 @@ export interface MessageName {
 }
 
 /** What a cluster must manage once it has recovered. "incident" cuts a follower off, and lets it return. */
-export const taskNames = ["stay", "read", "change", "transfer", "incident"] as const;
+export const taskNames = ["stay", "read", "forward", "change", "transfer", "incident"] as const;
 export type TaskName = (typeof taskNames)[number];
 
 export interface RecoveryPlan {

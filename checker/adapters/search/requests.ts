@@ -1,9 +1,9 @@
 /** The moves that are one request, or one fault, at one member. */
 
 import type { StepOp } from "#checker/adapters/run/schedule.ts";
-import { sometimes } from "#checker/methods/random.ts";
+import { rarely, sometimes } from "#checker/methods/random.ts";
 import type { Nemesis } from "./nemesis.ts";
-import { isRequestName, type ChangeName, type RequestName } from "./profile.ts";
+import { changeNames, isRequestName, type ChangeName, type RequestName } from "./profile.ts";
 
 /** The largest burst fills a window of unanswered appends. */
 const writesPerRequest = [1, 1, 1, 1, 1, 1, 2, 2, 2, 4, 4, 10];
@@ -33,9 +33,13 @@ export async function submitRequest(
       return run.stalled.has(member) ? relieve(nemesis, member) : nemesis.act("stall", member);
     case "add":
     case "addLearner":
+    case "demote":
     case "remove":
       for (let left = random.pick(changesPerRequest); left > 0; left -= 1)
         await changeMembers(nemesis, name, member);
+      // A library may combine changes of different kinds into a joint one.
+      if (random.happens(rarely))
+        await changeMembers(nemesis, random.pick(changeNames.filter(nemesis.may)), member);
       return;
     case "timeout":
     case "restart":
@@ -57,28 +61,24 @@ export async function relieve(nemesis: Nemesis, member: number): Promise<void> {
   if (run.states[member]!.isStopped) await nemesis.act("restart", member);
 }
 
-/** Lists the voters and learners that a member may be asked to remove. One of the first voters always stays. */
-export function listRemovable({ run }: Nemesis, member: number): number[] {
-  const followers = [...run.votersOf(member), ...(run.states[member]!.learners ?? [])];
-  const staying = run.members.filter((id) => id <= run.setup.voters && !run.removed.has(id));
-  return run.members.filter(
-    (id) => followers.includes(id) && staying.some((other) => other !== id),
-  );
-}
-
-/** A removed member returns only if the adapter lists "rejoin". */
-function listAddable({ run, may }: Nemesis, op: ChangeName, member: number): number[] {
-  const learners = op === "addLearner" ? (run.states[member]!.learners ?? []) : [];
+/** Lists those for whom a member may be asked to make a change. */
+export function listTargets({ run, may }: Nemesis, op: ChangeName, member: number): number[] {
+  const learners = op === "add" || op === "demote" ? [] : (run.states[member]!.learners ?? []);
   const present = [...run.votersOf(member), ...learners];
-  const mayJoin = (id: number): boolean =>
-    run.removed.has(id) ? may("rejoin") : id > run.setup.voters;
-  return run.members.filter((id) => !present.includes(id) && mayJoin(id));
+  if (op === "add" || op === "addLearner") {
+    const mayJoin = (id: number): boolean =>
+      run.removed.has(id) ? may("rejoin") : id > run.setup.voters;
+    return run.members.filter((id) => !present.includes(id) && mayJoin(id));
+  }
+
+  // One of the first voters always stays.
+  const staying = run.members.filter((id) => id <= run.setup.voters && !run.removed.has(id));
+  return run.members.filter((id) => present.includes(id) && staying.some((other) => other !== id));
 }
 
 async function changeMembers(nemesis: Nemesis, op: ChangeName, member: number): Promise<void> {
   const { random } = nemesis;
-  const possible =
-    op === "remove" ? listRemovable(nemesis, member) : listAddable(nemesis, op, member);
+  const possible = listTargets(nemesis, op, member);
   if (possible.length === 0) return;
 
   const target = pickTarget(nemesis, possible, member);

@@ -8,8 +8,10 @@
  * its threads run in another order. So each run can draw new options, and none is spent on scouting.
  */
 
+import type { Observation } from "#checker/adapters/run/run.ts";
 import { Chaser } from "#checker/adapters/search/chases.ts";
 import type { PlannedStep } from "#checker/adapters/search/nemesis.ts";
+import { classifyEffects } from "#checker/adapters/search/situations.ts";
 import { sometimes } from "#checker/methods/random.ts";
 import {
   listPossibleFaults,
@@ -23,8 +25,8 @@ import type { Stage } from "./stage.ts";
 /** One way in which a fault can strike. */
 export interface SweepPoint {
   readonly moment: string;
-  /** The type of the message, the kind of the job, or the command of that step. */
-  readonly input: string;
+  /** That of its step. */
+  readonly situation: string;
   readonly fault: SweepFaultName;
   readonly victim: number;
   readonly sequel?: Sequel;
@@ -133,14 +135,16 @@ export class Director {
     await take();
     const changes = states[input.member] !== before;
     const answersClient = Object.keys(observations.at(-1)!.clientEvents).length > 0;
-    return { ...input, changes, hasEffect: changes || answersClient || network.sent.length > sent };
+    const hasEffect = changes || answersClient || network.sent.length > sent;
+    const situation = this.stage.hasStruck ? "" : nameSituation(input, observations.at(-1)!);
+    return { ...input, changes, hasEffect, situation };
   }
 
   #findDuePoint(moment: string, input: PlannedStep): SweepPoint | undefined {
     if (!this.stage.hasStruck) return this.point?.moment === moment ? this.point : undefined;
     if (input.op === "tick" || this.#stepsToSecondFault-- !== 0) return undefined;
     return this.stage.random.pick(
-      this.#listPoints(moment, { ...input, changes: true, hasEffect: true }),
+      this.#listPoints(moment, { ...input, changes: true, hasEffect: true, situation: "" }),
     );
   }
 
@@ -153,11 +157,11 @@ export class Director {
   }
 
   #listPoints(moment: string, step: ScenarioStep): SweepPoint[] {
-    const input = step.message?.type ?? step.job?.kind ?? step.op;
+    const { situation } = step;
     return this.#faults.flatMap((fault) =>
       sweepFaults[fault]
         .listVictims(step, this.stage)
-        .map((victim) => ({ moment, input, fault, victim })),
+        .map((victim) => ({ moment, situation, fault, victim })),
     );
   }
 
@@ -206,6 +210,14 @@ export class Director {
     await sweepFaults[fault].strike(stage, victim, input);
     stage.direct = this.#direct;
   }
+}
+
+/** The step that begins a joint configuration differs from one that only commits a write, for example. */
+function nameSituation({ op, message, job }: PlannedStep, observation: Observation): string {
+  const { member, after } = observation;
+  const isJoint = Boolean(after.outgoing?.length);
+  const isVoter = after.voters?.includes(member);
+  return `${message?.type ?? job?.kind ?? op} ${classifyEffects(observation)} ${isJoint} ${isVoter}`;
 }
 
 function nameInput({ op, member, message, job }: PlannedStep): string {

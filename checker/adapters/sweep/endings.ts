@@ -3,14 +3,15 @@
  * elected, or votes. So after its scenario, each run has one of a few *endings*, and then a recovery.
  */
 
+import { membershipOps } from "#checker/adapters/run/answer-errors.ts";
 import { drawSeed } from "#checker/adapters/run/calm-cluster.ts";
 import { recover } from "#checker/adapters/run/recovery.ts";
 import type { TaskName } from "#checker/adapters/run/schedule.ts";
-import { write } from "#checker/adapters/search/chases.ts";
+import { readAtOldLeader, write } from "#checker/adapters/search/chases.ts";
 import { flush } from "#checker/adapters/search/deliveries.ts";
 import { runElection, prepare } from "#checker/adapters/search/elections.ts";
-import { listTasks } from "#checker/adapters/search/endings.ts";
-import { listRemovable, submitRequest } from "#checker/adapters/search/requests.ts";
+import { listTasks, pickLastFault } from "#checker/adapters/search/endings.ts";
+import { listTargets, submitRequest } from "#checker/adapters/search/requests.ts";
 import { rarely, sometimes } from "#checker/methods/random.ts";
 import { settleStage, type SweepScenario } from "./scenarios.ts";
 import type { Stage } from "./stage.ts";
@@ -63,20 +64,30 @@ export async function takeEnding(
 }
 
 /** Demands a recovery, often with the kind of request that the fault has disturbed. */
-export function recoverFromScenario(stage: Stage, { needs }: SweepScenario): Promise<void> {
-  const { run, random } = stage;
-  const related = needs.flatMap((op) => tasksByOp[op] ?? []).slice(0, 1);
-  const tasks = random.happens(sometimes) ? related : [];
-  if (random.happens(rarely)) tasks.push(random.pick(listTasks(stage.may)));
-  const mayStayDown = run.needsOnlyMajority && run.setup.voters >= 3 && random.happens(rarely);
-  const down = mayStayDown ? [1 + random.drawInteger(run.setup.voters)] : [];
-  return recover(run, { seed: drawSeed(random), down, tasks });
+export async function recoverFromScenario(stage: Stage, { needs }: SweepScenario): Promise<void> {
+  const { run, random, hasStruck } = stage;
+  stage.direct = null;
+  const isRelated = (task: TaskName): boolean => needs.some((op) => tasksByOp[op] === task);
+  const tasks = listTasks(stage).filter((task) =>
+    random.happens(isRelated(task) || !hasStruck ? sometimes : rarely / 2),
+  );
+  if (tasks.includes("change") && random.happens(sometimes)) await repeatChange(stage);
+  const down = hasStruck && random.happens(rarely) ? pickLastFault(stage).down : [];
+  await recover(run, { seed: drawSeed(random), down, tasks });
+}
+
+/** A client that has had no answer asks again. That mostly has no effect, and must not block the next change. */
+async function repeatChange(stage: Stage): Promise<void> {
+  const last = stage.run.steps.findLast(({ op }) => membershipOps.includes(op));
+  const leader = stage.findNewestLeader();
+  if (last !== undefined && leader !== undefined) await stage.act(last.op, leader, last.arg);
 }
 
 const tasksByOp: Partial<Record<SweepScenario["needs"][number], TaskName>> = {
   read: "read",
   transfer: "transfer",
   add: "change",
+  demote: "change",
   remove: "change",
 };
 
@@ -91,7 +102,7 @@ async function removeMember(stage: Stage, victim: number): ReturnType<LeaderChoi
   if (quorum === null || !stage.may("remove")) return quorum;
 
   const leader = quorum[0]!;
-  const followers = listRemovable(stage, leader).filter((id) => id !== leader);
+  const followers = listTargets(stage, "remove", leader).filter((id) => id !== leader);
   if (followers.length === 0) return quorum;
   await stage.act("remove", leader, followers.includes(victim) ? victim : followers.at(-1));
   await settleStage(stage);
@@ -153,6 +164,12 @@ async function serveClients(
   if (random.happens(sometimes)) await flush(stage, quorum);
   if (stage.may("compact") && random.happens(sometimes))
     for (const id of new Set(quorum)) if (random.happens(sometimes)) await stage.act("compact", id);
+  const deposed = stage.listLeaders().find((id) => stage.termOf(id) < stage.termOf(leader));
+  if (deposed !== undefined && stage.may("read") && random.happens(sometimes)) {
+    await stage.reconnect();
+    await stage.beginMove();
+    await readAtOldLeader(stage, deposed);
+  }
   for (const id of new Set([...stage.listLeaders(), victim]))
     await stage.act(stage.may("read") ? "read" : "propose", id, run.nextRequest);
 }

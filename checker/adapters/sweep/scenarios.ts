@@ -5,6 +5,7 @@ import { flush, passTime } from "#checker/adapters/search/deliveries.ts";
 import { runElection, raiseTerm } from "#checker/adapters/search/elections.ts";
 import type { RemovableName } from "#checker/adapters/search/permission.ts";
 import type { ChangeName } from "#checker/adapters/search/profile.ts";
+import { listTargets } from "#checker/adapters/search/requests.ts";
 import type { Stage } from "./stage.ts";
 
 /** Returns whether it has reached its goal. */
@@ -109,17 +110,41 @@ const compact: Act = async (stage) => {
   return isCompacted() || settleStage(stage, isCompacted);
 };
 
+function hasChanged(stage: Stage, op: ChangeName, target: number): boolean {
+  const { voters = [], outgoing = [], learners = [] } = stage.run.states[leaderOf(stage)]!;
+  if (outgoing.length > 0) return false;
+  if (op === "demote") return !voters.includes(target);
+  if (op === "remove") return !voters.includes(target) && !learners.includes(target);
+  return voters.includes(target) || (op === "addLearner" && learners.includes(target));
+}
+
 const change =
   (op: ChangeName, pick: (stage: Stage) => number): Act =>
   async (stage) => {
     const target = pick(stage);
     await stage.act(op, leaderOf(stage), target);
-    return settleStage(stage, () => {
-      const { voters = [], outgoing = [], learners = [] } = stage.run.states[leaderOf(stage)]!;
-      if (outgoing.length > 0) return false;
-      if (op === "remove") return !voters.includes(target) && !learners.includes(target);
-      return voters.includes(target) || (op === "addLearner" && learners.includes(target));
-    });
+    return settleStage(stage, () => hasChanged(stage, op, target));
+  };
+
+/** Asks for two changes at once. A library makes a joint change of them, or must be asked again for the second. */
+const replace =
+  (pick: (stage: Stage) => number): Act =>
+  async (stage) => {
+    const target = pick(stage);
+    const mayRemove = (): boolean => listTargets(stage, "remove", leaderOf(stage)).includes(target);
+    await stage.act("add", leaderOf(stage), spareOf(stage));
+    if (mayRemove()) await stage.act("remove", leaderOf(stage), target);
+    const hasJoined = await settleStage(stage, () => hasChanged(stage, "add", spareOf(stage)));
+    return (!mayRemove() || (await change("remove", () => target)(stage))) && hasJoined;
+  };
+
+/** Whether these requests succeed is up to the library. */
+const askAt =
+  (pick: (stage: Stage) => number): Act =>
+  async (stage) => {
+    await stage.act("propose", pick(stage), stage.run.nextRequest);
+    if (stage.may("read")) await stage.act("read", pick(stage), stage.run.nextRequest);
+    return settleStage(stage);
   };
 
 const without =
@@ -156,6 +181,8 @@ const rows: Row[] = [
   ["a write by a bare majority",   [3],          [],                               calm, [without(3, commit)]],
   ["two writes",                   [1, 2],       [],                               calm, [propose, commit]],
   ["a read",                       [1, 2, 3],    ["read"],                         calm, [read]],
+  ["requests at a follower",       [3],          [],                               calm, [askAt(lastVoterOf)]],
+  ["requests at a learner",        [1, 3],       ["addLearner"],                   hasLearner, [askAt(spareOf)]],
   ["a transfer",                   [2, 3],       ["transfer"],                     calm, [transfer]],
   ["a snapshot amid writes",       [1, 3],       ["compact"],                      calm, [propose, compact, commit]],
 
@@ -164,10 +191,15 @@ const rows: Row[] = [
   ["joining as a learner",         [1, 2],       ["addLearner"],                   calm, [joinAsLearner]],
   ["a learner's first snapshot",   [2],          ["addLearner", "compact"],        [...calm, compact], [joinAsLearner]],
   ["a promotion",                  [1, 2],       ["addLearner", "add"],            hasLearner, [join]],
-  ["a promotion by snapshot",      [2],          ["addLearner", "add", "compact"], [...hasLearner, without(spareOf, join, compact)], [catchUp]],
+  ["a promotion by snapshot",      [3],          ["addLearner", "add", "compact"], [...hasLearner, without(spareOf, join, compact)], [catchUp]],
   ["removing a learner",           [1],          ["addLearner", "remove"],         hasLearner, [change("remove", spareOf)]],
   ["removing a follower",          [2, 3, 4],    ["remove"],                       calm, [leave]],
   ["removing the leader",          [2, 3],       ["remove"],                       calm, [change("remove", leaderOf)]],
+  ["demoting a follower",          [3],          ["demote"],                       calm, [change("demote", lastVoterOf)]],
+  ["demoting the leader",          [2],          ["demote"],                       calm, [change("demote", leaderOf)]],
+  ["replacing a follower",         [3],          ["add", "remove"],                calm, [replace(lastVoterOf)]],
+  ["replacing the leader",         [2],          ["add", "remove"],                calm, [replace(leaderOf)]],
+  ["replacing an absent member",   [3],          ["add", "remove"],                calm, [without(3, replace(lastVoterOf))]],
   ["rejoining",                    [3],          ["rejoin"],                       [...calm, leave], [change("add", lastVoterOf)]],
 
   ["catching up",                  [3],          [],                               lagging, [catchUp]],

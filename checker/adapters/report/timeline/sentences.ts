@@ -106,6 +106,7 @@ function describeAction(steps: Steps, origin: string | undefined): string {
     case "compact":
       return `${member} compacts its log${times}`;
     case "add":
+    case "demote":
     case "remove":
       return `${member} is asked${times} to ${op} ${arg}`;
     case "addLearner":

@@ -82,6 +82,7 @@ type Hello struct {
 	Network       string   `json:"network"`
 	Ops           []string `json:"ops"`
 	Answers       []string `json:"answers,omitzero"`
+	Forwards      []string `json:"forwards,omitzero"`
 	Deterministic bool     `json:"deterministic"`
 	Sizes         []int    `json:"sizes,omitzero"`
 	Limits        []string `json:"limits,omitzero"`

@@ -24,8 +24,8 @@ func main() {
 		Hello: Hello{
 			Name: "etcd-io/raft", ElectionTicks: 2 * electionTick, Network: "any", Deterministic: true,
 			// The library advises against reusing the ID of a removed member, but survives it if that has kept its log.
-			Ops:     []string{"read", "compact", "transfer", "add", "addLearner", "remove", "rejoin", "stall", "finish"},
-			Answers: []string{"propose", "read"},
+			Ops:     []string{"read", "compact", "transfer", "add", "addLearner", "demote", "remove", "rejoin", "stall", "finish"},
+			Answers: []string{"propose", "read"}, Forwards: []string{"propose", "read", "transfer"},
 			// Its README says that removing one of two voters can leave the other stuck.
 			Limits: []string{"two-voters"},
 		},

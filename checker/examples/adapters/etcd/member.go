@@ -48,7 +48,8 @@ func startMember(host *Host[*pb.Message], disk *disk, config raft.Config, on map
 func (m *member) Snapshot() (*pb.Snapshot, error) { return m.state.snapshot(), nil }
 
 var changeTypes = map[string]pb.ConfChangeType{
-	"add": pb.ConfChangeAddNode, "addLearner": pb.ConfChangeAddLearnerNode, "remove": pb.ConfChangeRemoveNode,
+	"add": pb.ConfChangeAddNode, "addLearner": pb.ConfChangeAddLearnerNode,
+	"demote": pb.ConfChangeAddLearnerNode, "remove": pb.ConfChangeRemoveNode,
 }
 
 // Handle ignores the errors with which the library refuses a message or a change of members.
@@ -72,7 +73,7 @@ func (m *member) Handle(c Command[*pb.Message]) {
 		m.node.ReadIndex(binary.BigEndian.AppendUint64(nil, c.Arg))
 	case "transfer":
 		m.node.TransferLeader(c.Arg)
-	case "add", "addLearner", "remove":
+	case "add", "addLearner", "demote", "remove":
 		m.changes = append(m.changes, &pb.ConfChangeSingle{Type: changeTypes[c.Op].Enum(), NodeId: new(c.Arg)})
 		if !m.on["joint-changes"] {
 			m.proposeChanges(pb.ConfChangeTransitionAuto)
@@ -197,11 +198,6 @@ func (m *member) applyEntry(entry *pb.Entry) {
 	if entry.GetType() == pb.EntryConfChangeV2 {
 		change := &pb.ConfChangeV2{}
 		Must(proto.Unmarshal(entry.Data, change))
-		for _, c := range change.Changes {
-			if c.GetType() == pb.ConfChangeAddLearnerNode && slices.Contains(m.state.members.Voters, c.GetNodeId()) {
-				c.NodeId = nil // This cancels a late request, which would demote a voter.
-			}
-		}
 		m.state.members = m.node.ApplyConfChange(change)
 	} else if len(entry.Data) > 0 {
 		value := binary.BigEndian.Uint64(entry.Data)

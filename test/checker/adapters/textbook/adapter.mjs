@@ -19,10 +19,11 @@ const hello = {
   network,
   ops: [
     ...["read", "compact", "transfer"],
-    ...["add", "addLearner", "remove", "rejoin"],
+    ...["add", "addLearner", "demote", "remove", "rejoin"],
     ...["stall", "finish", "fail"],
   ],
   answers: ["propose", "read"],
+  forwards: fixed.forwards ? ["propose"] : [],
   clusters: true,
   deterministic: true,
   // If voters change on applying, the one that has left may have the only log that can win.
@@ -71,6 +72,7 @@ class Cluster {
       case "transfer":
       case "add":
       case "addLearner":
+      case "demote":
       case "remove":
         return server.raft[op](arg);
       case "restart":

@@ -315,9 +315,18 @@ export class Raft {
       this.setVoters(without(config.voters));
   }
 
-  setVoters(voters) {
+  demote(id) {
+    const { voters } = this.config;
+    if (!this.mayChange || !voters.includes(id) || voters.length === 1) return;
+    this.setVoters(
+      voters.filter((other) => other !== id),
+      [id],
+    );
+  }
+
+  setVoters(voters, demoted = []) {
     const outgoing = this.switches.joint ? this.config.voters : [];
-    const learners = this.config.learners.filter((id) => !voters.includes(id));
+    const learners = [...this.config.learners, ...demoted].filter((id) => !voters.includes(id));
     this.append({ config: { voters, outgoing, learners } });
   }
 
