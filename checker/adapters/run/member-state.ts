@@ -1,6 +1,6 @@
 /** What an adapter has said about one member, and questions about the logs that it reports. */
 
-import { isEqual, union } from "es-toolkit";
+import { union } from "es-toolkit";
 
 import type { MemberReport } from "#checker/adapters/protocol/schema.ts";
 import type { JobName } from "./schedule.ts";
@@ -106,15 +106,19 @@ const isSameState = (a: MemberState, b: MemberState): boolean =>
 function readJobs(answer: MemberReport, before: readonly Job[], step: number): readonly Job[] {
   if (!answer.jobs?.length) return noJobs;
   const named = [...before];
-  const jobs = answer.jobs.map(({ id, kind, canFail, note }): Job => {
-    const details = { id, kind, canFail: canFail ?? false, note: note || undefined };
+  const jobs = answer.jobs.map((listed): Job => {
+    const { id, kind } = listed;
+    const canFail = listed.canFail ?? false;
+    const note = listed.note || undefined;
     const known = before.find((job) => job.id === id);
-    if (known) return { ...known, ...details };
+    if (known?.kind === kind && known.canFail === canFail && known.note === note) return known;
+    if (known) return { id, kind, canFail, note, cause: known.cause, nth: known.nth };
+
     const nth = named.filter((job) => job.cause === step && job.kind === kind).length;
-    named.push({ ...details, cause: step, nth });
+    named.push({ id, kind, canFail, note, cause: step, nth });
     return named.at(-1)!;
   });
-  return isEqual(jobs, before) ? before : jobs;
+  return jobs.length === before.length && jobs.every((job, i) => job === before[i]) ? before : jobs;
 }
 
 function readLog(answer: MemberReport, before: ReportedLog | undefined): ReportedLog | undefined {

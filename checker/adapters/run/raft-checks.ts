@@ -3,6 +3,8 @@
  * model's invariants see it, so those decide, and word the reason.
  */
 
+import { memoize } from "es-toolkit";
+
 import { History } from "#checker/core/properties/history.ts";
 import {
   formatInvariantFailure,
@@ -27,6 +29,7 @@ import type { StepOp } from "./schedule.ts";
 type NamedInvariant = ClusterInvariant & { readonly name: PropertyName };
 
 const emptyLog = toRaftLog({ first: 1, terms: [] });
+const beginHistory = memoize((invariant: NamedInvariant) => History.begin([invariant], []));
 
 export class RaftChecks {
   /** The last entry that any member is known to have committed. */
@@ -124,7 +127,7 @@ export class RaftChecks {
     before: ObservableMemberState | null,
     after: ObservableMemberState,
   ): void {
-    const past = this.#histories.get(invariant) ?? History.begin([invariant], []);
+    const past = this.#histories.get(invariant) ?? beginHistory(invariant);
     const history = past.extend([{ before, after, sent: [] }]);
     this.#histories.set(invariant, history);
     this.#report(invariant, history.violations.get(invariant.history!) ?? null);

@@ -26,7 +26,7 @@ interface Past {
   transferTicks: number;
 }
 
-/** An answer that changes its member, or sends something. */
+/** An answer that changes its member. Unless it is to a tick or a delivery, it is enough that it sends something. */
 export interface Effect extends Pick<
   Observation,
   "order" | "step" | "wasStalled" | "member" | "before" | "after"
@@ -144,7 +144,7 @@ export const riskySituations: readonly RiskySituation[] = [
   },
 ];
 
-/** Calls `visit` for each answer of a run that changes its member, or sends something. */
+/** Calls `visit` for each effect of a run. */
 export function visitEffects(
   { members, observations }: Run,
   visit: (effect: Effect) => void,
@@ -158,7 +158,8 @@ export function visitEffects(
   for (const observation of observations) {
     const { order, step, wasStalled, member, before, after, sent } = observation;
     const past = pasts[member]!;
-    if (after !== before || sent.length > 0) {
+    const isRoutine = order.op === "tick" || order.op === "deliver";
+    if (after !== before || (sent.length > 0 && !isRoutine)) {
       visit({ order, step, wasStalled, member, before, after, past, pasts });
       if (order.op === "finish") past.hasSilentStall = false;
     }
