@@ -57,7 +57,7 @@ function replay(args: string, ...more: string[]) {
 test.for<[string, number, Result[], RegExp]>([
   ["a", 0, [stable], /^PASS.*holds in every interleaving.*Bounds/s],
   ["a", 1, [livelock], /^FAIL +From the trace's initial state.*repeat forever/s],
-  ["harmless", 0, [], /^PASS +etcd-3.5 was only compared/],
+  ["harmless", 0, [], /^etcd-3.5 was only compared/],
   ["a b", 3, [stable, open], /^UNKNOWN +etcd-3.5 leaves 1 of 2 traces undecided/],
   ["a b c", 1, [stable, open, livelock], /^FAIL.*1 of 3.*\nc\n.*\nb\n.*\na\n.*replay it alone/s],
   ["a b harmless", 0, [stable, stable], /all 2 traces.*harmless\n +Skipped.*To search other/s],
