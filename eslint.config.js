@@ -29,6 +29,25 @@ export default defineConfig(
     },
   },
   {
+    // `incident` and `validate` judge logs and histories, and have no results.
+    files: ["checker/**/*.ts", "checker/**/*.tsx"],
+    ignores: ["checker/answer/**", "checker/incident/**", "checker/cli/commands/validate-*"],
+    rules: {
+      "no-restricted-syntax": [
+        "error",
+        ...[
+          "MemberExpression[object.name=exitCodes][computed=false]",
+          ":matches(ReturnStatement, ArrowFunctionExpression) > Literal[value=pass]",
+          ":matches(ReturnStatement, ArrowFunctionExpression) > ConditionalExpression > Literal[value=pass]",
+          "Property[key.name=answer] > Literal[value=pass]",
+        ].map((selector) => ({
+          selector,
+          message: "Only checker/answer says PASS. Hand it results, and use its answer.",
+        })),
+      ],
+    },
+  },
+  {
     files: ["test/**/*.ts"],
     rules: {
       "no-restricted-syntax": [

@@ -4,7 +4,8 @@
  * FAIL means that a counterexample was confirmed. PASS means that every required search has finished, and that
  * none has found or suspected a violation. Anything else is UNKNOWN.
  *
- * This folder has every rule for that. Those of a check apply in this order, and none can strengthen a claim:
+ * Only this folder says PASS, and it has every rule that leads there from what the searches have found. Which
+ * searches run is the suite's matter. The rules of a check apply in this order, and none can strengthen a claim:
  *
  *     decide-verdict.ts       what a search's conclusion means, given how much depends on it
  *     roles.ts                which results count, and when a proof spares other searches

@@ -7,6 +7,7 @@ import type { Hello } from "#checker/adapters/protocol/schema.ts";
 import type { RunViolation } from "#checker/adapters/run/properties.ts";
 import type { Run } from "#checker/adapters/run/run.ts";
 import type { Schedule } from "#checker/adapters/run/schedule.ts";
+import { isConfirmed } from "#checker/answer/real-code.ts";
 import { findDifference } from "./differences.ts";
 import { recordRun } from "./record.ts";
 import { Replayer, type ReplayOptions } from "./replayer.ts";
@@ -26,7 +27,6 @@ export interface Failure {
 }
 
 export const violationOf = ({ run }: Failure): RunViolation => run.violation!;
-export const isConfirmed = ({ replays }: Failure): boolean => replays.reproduced > 0;
 
 /**
  * How many of the longest election timeouts a recovery gets. The search only suspects a cluster that is stuck

@@ -1,9 +1,8 @@
 /**
- * Decides whether a saved failure is still there, in an adapter that the user has named.
+ * Tries whether a saved failure is still there, in an adapter that the user has named.
  *
  * The saved steps are repeated first. That they no longer fail shows little, since nearly any change to the
- * messages can cause that. So the runs near them are searched too, and the failure counts as gone only if that
- * finds nothing, and the replay has reached the situation in which the library used to go wrong.
+ * messages can cause that. So the runs near them are searched too. answer/real-code.ts judges what came of both.
  */
 
 import { maxBy, noop, range } from "es-toolkit";
@@ -21,14 +20,13 @@ import {
 import {
   hasEnoughReplays,
   investigate,
-  isConfirmed,
   maySendAhead,
   patience,
   repeatRun,
   type Failure,
 } from "#checker/adapters/failures/investigate.ts";
 import { recordRun } from "#checker/adapters/failures/record.ts";
-import type { Replays, SavedRun } from "#checker/adapters/failures/saved-run.ts";
+import type { SavedRun } from "#checker/adapters/failures/saved-run.ts";
 import { AdapterPool, type AdapterOptions } from "#checker/adapters/protocol/pool.ts";
 import { maxMembers, optionalOps, type Hello } from "#checker/adapters/protocol/schema.ts";
 import { explainMissingProperty } from "#checker/adapters/report/documents.ts";
@@ -37,6 +35,7 @@ import type { Run } from "#checker/adapters/run/run.ts";
 import { stepOps, type Schedule } from "#checker/adapters/run/schedule.ts";
 import { removableNames } from "#checker/adapters/search/permission.ts";
 import { searchAdapter, type SearchOptions } from "#checker/adapters/search/search.ts";
+import { isConfirmed, judgeAbsence, type ReplayOutcome } from "#checker/answer/real-code.ts";
 import { LimitReachedError } from "#checker/core/explore/limits.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { Neighborhood } from "./neighborhood.ts";
@@ -57,15 +56,14 @@ export interface Trial {
   difference: RunDifference | null;
   /** The size of the search near the saved run. */
   nearbySteps: number;
-  finding: ReplayFinding;
+  /** The first step at which a member no longer reacts as it did, if the saved steps no longer fail. */
+  detour: RunDifference | null;
+  /** Why the search near the run has not checked its property, if it has not. */
+  omission: string | null;
+  /** What has failed, in a replay or near one. */
+  failure: Failure | null;
+  outcome: ReplayOutcome;
 }
-
-export type ReplayFinding =
-  | { readonly kind: "gone" | "skipped" | "stopped" | "excused" }
-  | { readonly kind: "failed" | "failedNearby" | "suspectedNearby"; readonly failure: Failure }
-  | { readonly kind: "strayed"; readonly detour: RunDifference }
-  | { readonly kind: "notChecked"; readonly reason: string }
-  | { readonly kind: "rare"; readonly replays: Replays };
 
 /** Steps that went exactly as before leave little doubt, and a folder of runs must be quick to replay. */
 const nearbySteps = { unchanged: 5000, changed: 40_000 };
@@ -77,7 +75,10 @@ export async function trySavedRun(saved: SavedRun, options: SavedRunOptions): Pr
     runs: [],
     difference: null,
     nearbySteps: 0,
-    finding: { kind: "skipped" },
+    detour: null,
+    omission: null,
+    failure: null,
+    outcome: "skipped",
   };
   if (options.skip.includes(saved.property)) return trial;
 
@@ -92,11 +93,12 @@ export async function trySavedRun(saved: SavedRun, options: SavedRunOptions): Pr
 
   if (failure !== null) {
     if (options.shrinks) await shrinkAgain(failure, options);
-    trial.finding = { kind: "failed", failure };
+    trial.failure = failure;
+    trial.outcome = "failed";
   } else if (options.limits.isReached()) {
-    trial.finding = { kind: "stopped" };
+    trial.outcome = "stopped";
   } else {
-    trial.finding = await judgeAbsence(saved, options, trial);
+    await examineAbsence(saved, options, trial);
   }
   return trial;
 }
@@ -188,13 +190,12 @@ async function shrinkAgain(failure: Failure, options: SavedRunOptions): Promise<
   }
 }
 
-async function judgeAbsence(
+/** Searches near a saved run whose steps no longer fail. */
+async function examineAbsence(
   saved: SavedRun,
   options: SavedRunOptions,
   trial: Trial,
-): Promise<ReplayFinding> {
-  if (trial.runs.some(({ recovery }) => recovery?.isExcused)) return { kind: "excused" };
-
+): Promise<void> {
   const detour = selectLatest(trial.runs.map((run) => findDetour(saved, recordRun(run))));
   const neighborhood = new Neighborhood(saved, detour?.reaction);
   const search = {
@@ -204,18 +205,23 @@ async function judgeAbsence(
   };
   const result = await searchAdapter(search);
   trial.nearbySteps = result.steps;
+  trial.failure = result.failures.find(isConfirmed) ?? result.failures[0] ?? null;
+  trial.detour = detour;
+  trial.omission = explainMissingProperty(saved.property, result, search);
 
-  const failure = result.failures.find(isConfirmed);
-  if (failure) return { kind: "failedNearby", failure };
-  if (result.failures[0]) return { kind: "suspectedNearby", failure: result.failures[0] };
-  if (result.earlyEnd !== null || result.hasCutRecovery) return { kind: "stopped" };
-  if (detour && !isAtFault(detour, saved, neighborhood)) return { kind: "strayed", detour };
-
-  const reason = explainMissingProperty(saved.property, result, search);
-  if (reason !== null) return { kind: "notChecked", reason };
-  // A failure that came back only now and then may well stay away ten times.
-  const { replays } = saved;
-  return 2 * replays.reproduced < replays.count ? { kind: "rare", replays } : { kind: "gone" };
+  trial.outcome = judgeAbsence({
+    replays: saved.replays,
+    isExcused: trial.runs.some(({ recovery }) => recovery?.isExcused),
+    nearby: result.failures,
+    isCutShort: result.earlyEnd !== null || result.hasCutRecovery,
+    isChecked: trial.omission === null,
+    detour: detour && {
+      isReaction: detour.step > 0 && detour.reaction !== undefined,
+      isLastStep: detour.step === saved.steps.length && !saved.recovery,
+      isRestart: detour.reaction?.step?.op === "restart",
+      isSelective: neighborhood.hasSeenMissedReaction,
+    },
+  });
 }
 
 function planNearbySearch(saved: SavedRun, options: SavedRunOptions, trial: Trial): SearchOptions {
@@ -245,17 +251,4 @@ function planNearbySearch(saved: SavedRun, options: SavedRunOptions, trial: Tria
     stopsAtFirst: true,
     onFailure: noop,
   };
-}
-
-/** Tests whether the first step that goes differently can be the one in which the library used to go wrong. */
-function isAtFault(
-  { step, reaction }: RunDifference,
-  saved: SavedRun,
-  neighborhood: Neighborhood,
-): boolean {
-  if (step === 0 || reaction === undefined) return false;
-  // All that led up to the violation has happened again.
-  if (step === saved.steps.length && !saved.recovery) return true;
-  // A fix of what a restart forgets changes every restart.
-  return reaction.step!.op === "restart" || neighborhood.hasSeenMissedReaction;
 }

@@ -37,7 +37,7 @@ export function buildReplayReport(
 }
 
 function toResult({ path, saved, trial, savedAs }: TriedFile): ReplayedRun {
-  const result = { property: saved.property, verdict: replayVerdicts[trial.finding.kind] };
+  const result = { property: saved.property, verdict: replayVerdicts[trial.outcome] };
   return {
     file: path,
     answer: decide([result]).answer,
@@ -51,15 +51,15 @@ function toResult({ path, saved, trial, savedAs }: TriedFile): ReplayedRun {
 }
 
 /** Returns the run that has failed, in a replay or near one. */
-export const findFailingRun = ({ finding }: Trial): SavedRun | undefined =>
-  "failure" in finding ? toSavedRun(finding.failure) : undefined;
+export const findFailingRun = ({ failure }: Trial): SavedRun | undefined =>
+  failure ? toSavedRun(failure) : undefined;
 
 function describeFinding(saved: SavedRun, trial: Trial): string {
-  const { finding, runs } = trial;
+  const { outcome, runs } = trial;
   const { property } = saved;
   const nearby = `${formatWithThousandsSeparators(trial.nearbySteps)} steps near them`;
   const absence = `${property} did not fail again in ${formatCountWithNoun(runs.length, "replay")}`;
-  switch (finding.kind) {
+  switch (outcome) {
     case "failed":
       return describeFailure(findFailingRun(trial)!);
     case "failedNearby":
@@ -68,15 +68,15 @@ function describeFinding(saved: SavedRun, trial: Trial): string {
     case "gone":
       return `${absence}, nor in ${nearby}.`;
     case "strayed":
-      return `The saved run no longer applies: ${describeDifference(finding.detour, saved)}. ${absence}, nor in ${nearby}.`;
+      return `The saved run no longer applies: ${describeDifference(trial.detour!, saved)}. ${absence}, nor in ${nearby}.`;
     case "rare":
-      return `${absence}. But when it was found, it came back in only ${finding.replays.reproduced} of ${finding.replays.count} replays.`;
+      return `${absence}. But when it was found, it came back in only ${saved.replays.reproduced} of ${saved.replays.count} replays.`;
     case "stopped":
       return `${absence}, but a limit, an interruption or a hang has ended the search near them.`;
     case "excused":
       return `The cluster is still stuck, in a way that --skip or the adapter's "limits" excuse.`;
     case "notChecked":
-      return `${property} was not checked, ${finding.reason}.`;
+      return `${property} was not checked, ${trial.omission!}.`;
     case "skipped":
       return `${property} was not checked, since --skip leaves it out.`;
   }
@@ -96,13 +96,13 @@ function describeDifference(
 }
 
 function listDifferences(saved: SavedRun, trial: Trial): string[] {
-  const { hello, runs, difference, finding } = trial;
+  const { hello, runs, difference, outcome } = trial;
   const { network = "any" } = saved.hello;
   const { note } = saved.setup;
   const failed = findFailingRun(trial);
   const place =
     difference &&
-    finding.kind !== "strayed" &&
+    outcome !== "strayed" &&
     describeDifference(difference, saved, failed !== undefined);
   return compact([
     failed && failed.property !== saved.property && `It then violated ${saved.property}.`,

@@ -13,7 +13,6 @@ import {
 import {
   adaptOptions,
   investigate,
-  isConfirmed,
   patience,
   repeatRun,
   violationOf,
@@ -23,6 +22,7 @@ import {
 import { Replayer } from "#checker/adapters/failures/replayer.ts";
 import type { SavedFile } from "#checker/adapters/failures/saved-files.ts";
 import type { Run } from "#checker/adapters/run/run.ts";
+import { isConfirmed } from "#checker/answer/real-code.ts";
 import type { Limits } from "#checker/core/explore/limits.ts";
 import type { Statistics } from "./statistics.ts";
 

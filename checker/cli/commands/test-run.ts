@@ -6,7 +6,7 @@ import { join } from "node:path";
 
 import { attempt } from "es-toolkit";
 
-import { isConfirmed, violationOf, type Failure } from "#checker/adapters/failures/investigate.ts";
+import { violationOf, type Failure } from "#checker/adapters/failures/investigate.ts";
 import { readSavedFiles } from "#checker/adapters/failures/saved-files.ts";
 import type { SavedRun } from "#checker/adapters/failures/saved-run.ts";
 import { maxLanes } from "#checker/adapters/protocol/pool.ts";
@@ -22,6 +22,7 @@ import {
   unlimitedSteps,
   type SearchOptions,
 } from "#checker/adapters/search/search.ts";
+import { isConfirmed } from "#checker/answer/real-code.ts";
 import { exitCodes } from "#checker/cli/exit-codes.ts";
 import { runInterruptibly } from "#checker/cli/interrupt.ts";
 import { formatTestScreen } from "#checker/cli/output/test-screen.ts";

@@ -4,7 +4,7 @@ import { basename, join } from "node:path";
 
 import { compact, uniq } from "es-toolkit";
 
-import { exitCodes } from "#checker/cli/exit-codes.ts";
+import type { Answer } from "#checker/answer/decide.ts";
 import type { LogValidationReport } from "#traces/format/validation-report.ts";
 import type { LinearizabilityResult } from "#checker/jepsen/schema.ts";
 import {
@@ -49,7 +49,6 @@ interface HistoryOptions extends HistoryReadingOptions, SearchLimitOptions {
  * Checks each history within its own limits, and with `--out` draws its timeline.
  *
  * @param logs - The report on any logs that were given with the histories. The JSON includes it.
- * @returns The exit code: 1 if a history fails its check, or else 3 if one is undecided.
  * @throws UsageError if a history is malformed or a timeline cannot be saved, but only after the
  *   other results have been printed.
  */
@@ -58,7 +57,7 @@ export async function validateClientHistories(
   options: HistoryOptions,
   out: (text: string) => void,
   logs?: LogValidationReport,
-): Promise<number> {
+): Promise<Answer> {
   const run: HistoryRun = { files, logs, startMs: Date.now(), results: [], errors: [] };
   const isText = options.format === "text";
   const histories = files.filter((file) => !isSkippedFile(file));
@@ -75,8 +74,8 @@ export async function validateClientHistories(
   const ending = isText ? formatTextEnding(run) : compact([formatJson(run)]);
   for (const text of ending) out(text);
   if (run.errors.length > 0) throw combineErrors(run.errors);
-  if (countResults("not-linearizable", run) > 0) return exitCodes.fail;
-  return countResults("unknown", run) > 0 ? exitCodes.unknown : exitCodes.pass;
+  if (countResults("not-linearizable", run) > 0) return "fail";
+  return countResults("unknown", run) > 0 ? "unknown" : "pass";
 }
 
 /** The files of a command, and what is known about them so far. */

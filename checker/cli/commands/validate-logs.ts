@@ -4,7 +4,7 @@ import { formatValidationReport } from "#checker/cli/output/validation-report.ts
 import { isUnreadByInvariants } from "#checker/incident/invariants/unread-lines.ts";
 import { canBeValidated, validateLogs } from "#checker/incident/invariants/validate.ts";
 import type { ClassifiedFile } from "#checker/jepsen/client-files.ts";
-import { exitCodes, selectWorstCode } from "#checker/cli/exit-codes.ts";
+import { combineAnswers, type Answer } from "#checker/answer/decide.ts";
 import type { LogValidationReport } from "#traces/format/validation-report.ts";
 import { serializeQuorateDocument } from "#traces/format/write.ts";
 import type { LogHistory } from "#checker/incident/logs/history/history.ts";
@@ -32,21 +32,17 @@ interface SortedFiles {
   readonly hasHistories: boolean;
 }
 
-const exitCodeOf = {
-  consistent: exitCodes.pass,
-  violated: exitCodes.fail,
-  unknown: exitCodes.unknown,
-} as const;
+const answerByVerdict = { consistent: "pass", violated: "fail", unknown: "unknown" } as const;
 
-/** Takes the options, returns the exit code and throws as `validateFiles` does. */
+/** Takes the options, and throws, as `validateFiles` does. */
 export async function validateMixedFiles(
   files: readonly ClassifiedFile[],
   options: ValidateLogsCommandOptions,
   out: (text: string) => void,
   givenFlags: readonly string[],
-): Promise<number> {
+): Promise<Answer> {
   if (isRequestToReplay(files, givenFlags))
-    return selectWorstCode(files.map(({ name }) => runReplayCommand(name, out)));
+    return combineAnswers(files.map(({ name }) => runReplayCommand(name, out)));
 
   const sorted = await sortFiles(files, options);
   rejectUnsupportedFiles(sorted);
@@ -62,12 +58,12 @@ export async function validateMixedFiles(
   if (!hasHistories) {
     const isText = options.format === "text";
     out(isText ? formatValidationReport(shareable) : serializeQuorateDocument(shareable).trimEnd());
-    return exitCodeOf[report.verdict];
+    return answerByVerdict[report.verdict];
   }
   // As JSON, the report on the logs becomes a part of that on the histories.
   if (options.format === "text") out(`${formatValidationReport(shareable)}\n`);
   const ofHistories = await validateClientHistories(nonLogs, options, out, shareable);
-  return selectWorstCode([exitCodeOf[report.verdict], ofHistories]);
+  return combineAnswers([answerByVerdict[report.verdict], ofHistories]);
 }
 
 const flagsOfReplay = ["--quiet", "--max-seconds", "--max-memory"];

@@ -7,6 +7,7 @@
  *     latency.png    neither, and is skipped with a note
  */
 
+import { exitCodes } from "#checker/cli/exit-codes.ts";
 import { classifyFiles, type ClassifiedFile } from "#checker/jepsen/client-files.ts";
 import { startTimeout } from "#traces/util/timeout.ts";
 import { validateClientHistories } from "./validate-histories.ts";
@@ -26,11 +27,12 @@ export async function validateFiles(
   givenFlags: readonly string[] = [],
 ): Promise<number> {
   const files = await classifyFiles(paths, startTimeout(options.maxSeconds));
-  if (isOnlyAboutHistories(files, givenFlags)) return validateClientHistories(files, options, out);
+  if (isOnlyAboutHistories(files, givenFlags))
+    return exitCodes[await validateClientHistories(files, options, out)];
 
   // Loading the model and the parser of logs takes longer than checking most histories.
   const { validateMixedFiles } = await import("./validate-logs.ts");
-  return validateMixedFiles(files, options, out, givenFlags);
+  return exitCodes[await validateMixedFiles(files, options, out, givenFlags)];
 }
 
 /** Tests whether no file can be a log or of an unsupported format, and no option is one for logs. */

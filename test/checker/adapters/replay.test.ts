@@ -177,7 +177,7 @@ slowTest("a shrunk run stays so if a limit ends --shrink, and gets no copy", asy
   vi.spyOn(limits, "share").mockReturnValue(new Limits({ deadlineMs: 0 }));
   const command = toyCommand("forgets-vote");
   const options = { command, limits, maxCallMs: 60_000, skip: [], shrinks: true };
-  expect((await trySavedRun(saved, options)).finding).toMatchObject({
+  expect(await trySavedRun(saved, options)).toMatchObject({
     failure: { isShrunk: true },
   });
 

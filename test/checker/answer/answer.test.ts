@@ -4,6 +4,7 @@ import { expect, test } from "vitest";
 
 import { decide } from "#checker/answer/decide.ts";
 import { formatResultsAsJunit, type ResultGroup } from "#checker/answer/junit.ts";
+import { judgeAbsence } from "#checker/answer/real-code.ts";
 import { verdicts, type PropertyResult, type Verdict } from "#checker/answer/result.ts";
 
 const about = (property: string, verdict: Verdict) => ({ property, verdict, message: verdict });
@@ -39,3 +40,32 @@ test.for(["holds", "none found"] as const)(
       }
   },
 );
+
+const absence = {
+  replays: { count: 10, reproduced: 10 },
+  isExcused: false,
+  nearby: [],
+  isCutShort: false,
+  isChecked: true,
+  detour: null,
+};
+const detour = { isReaction: true, isLastStep: false, isRestart: false, isSelective: false };
+const seen = (reproduced: number) => ({ replays: { count: 10, reproduced } });
+
+test.for([
+  ["gone", {}],
+  ["gone", { detour: { ...detour, isLastStep: true } }],
+  ["gone", { detour: { ...detour, isRestart: true } }],
+  ["gone", { detour: { ...detour, isSelective: true } }],
+  ["gone", seen(5)],
+  ["rare", seen(4)],
+  ["strayed", { detour }],
+  ["strayed", { detour: { ...detour, isReaction: false, isLastStep: true } }],
+  ["stopped", { isCutShort: true }],
+  ["excused", { isExcused: true }],
+  ["notChecked", { isChecked: false }],
+  ["suspectedNearby", { nearby: [seen(0)] }],
+  ["failedNearby", { nearby: [seen(0), seen(1)], isCutShort: true }],
+] as const)("a saved failure that stays away is %s with %j", ([outcome, facts]) => {
+  expect(judgeAbsence({ ...absence, ...facts })).toBe(outcome);
+});

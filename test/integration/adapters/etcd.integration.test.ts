@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { difference } from "es-toolkit";
 import { afterAll, expect, test, vi } from "vitest";
 
-import { isConfirmed } from "#checker/adapters/failures/investigate.ts";
+import { isConfirmed } from "#checker/answer/real-code.ts";
 import { readSavedFiles } from "#checker/adapters/failures/saved-files.ts";
 import type { TestReport } from "#checker/adapters/report/schema.ts";
 import { spawnQuorate } from "#test/support/processes.ts";

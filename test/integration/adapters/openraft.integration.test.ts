@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { once } from "es-toolkit";
 import { afterAll, expect } from "vitest";
 
-import { isConfirmed } from "#checker/adapters/failures/investigate.ts";
+import { isConfirmed } from "#checker/answer/real-code.ts";
 import type { AdapterAnswer } from "#checker/adapters/protocol/schema.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
 import { getTestSeed } from "#test/support/seeded.ts";

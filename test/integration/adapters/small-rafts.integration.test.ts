@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { chunk } from "es-toolkit";
 import { describe, expect, test, type TestContext } from "vitest";
 
-import { isConfirmed } from "#checker/adapters/failures/investigate.ts";
+import { isConfirmed } from "#checker/answer/real-code.ts";
 import type { AdapterAnswer } from "#checker/adapters/protocol/schema.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
 import { getTestSeed } from "#test/support/seeded.ts";

@@ -15,6 +15,7 @@ import { runIncident } from "#checker/cli/commands/incident-run.ts";
 import { runReplayCommand } from "#checker/cli/commands/replay.ts";
 import { readTraceFile } from "#checker/cli/commands/trace-input.ts";
 import { validateFiles } from "#checker/cli/commands/validate-run.ts";
+import { exitCodes } from "#checker/cli/exit-codes.ts";
 import { formatCheckScreen } from "#checker/cli/output/check-screen.ts";
 import { traceExporters, verifyAndExportTrace } from "#checker/library/export-trace.ts";
 import { readScenarioFile } from "#checker/options/scenario-files.ts";
@@ -187,7 +188,7 @@ async function fuzzTrace(path: string, random: SeededRandom): Promise<string | n
   const exporter = traceExporters[random.below(traceExporters.length + 1)];
   if (exporter === undefined) {
     return findCliOutcomeProblem(
-      await captureCommandOutcome((out) => runReplayCommand(path, out)),
+      await captureCommandOutcome((out) => exitCodes[runReplayCommand(path, out)]),
       [0, 1],
       "terminal",
     );

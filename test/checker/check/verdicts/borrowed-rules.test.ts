@@ -94,6 +94,6 @@ test("a JSON variant does not get around a refusal", () => {
 test("an older trace with borrowed rules replays, and says what it borrows", () => {
   const lines: string[] = [];
   const path = join(import.meta.dirname, "borrowed-membership.trace.json");
-  expect(runReplayCommand(path, (line) => lines.push(line))).toBe(0);
+  expect(runReplayCommand(path, (line) => lines.push(line))).toBe("pass");
   expect(lines.join("\n")).toMatch(/real release may act otherwise: .* membership changes/);
 });
