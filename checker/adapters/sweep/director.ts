@@ -56,9 +56,8 @@ export class Director {
   #sequelSteps = 0;
   #stepsToSecondFault = Infinity;
   #isInEnding = false;
-  /** The number of steps that have changed some member's state. */
-  #version = 0;
   readonly #counts = new Map<string, number>();
+  /** The steps since the last one that has changed a member. */
   readonly #seen = new Set<string>();
 
   /** @param strikesTwice - Whether a random fault follows that of the point. */
@@ -104,7 +103,8 @@ export class Director {
   }
 
   readonly #direct = async (input: PlannedStep, take: () => Promise<void>): Promise<void> => {
-    const kind = nameInput(input);
+    // Only the steps before the fault are moments, and names take time.
+    const kind = this.stage.hasStruck ? "" : nameInput(input);
     const count = (this.#counts.get(kind) ?? 0) + 1;
     const moment = `${kind} #${count}`;
     const due = this.#findDuePoint(moment, input);
@@ -123,7 +123,7 @@ export class Director {
       this.#isNew(kind, step)
     )
       this.points.push(...this.#listPoints(moment, step));
-    if (step.changes) this.#version += 1;
+    if (step.changes && !this.stage.hasStruck) this.#seen.clear();
 
     if (when === "after") await this.#strike(due!, input);
     else await this.#followFault(step);
@@ -153,16 +153,16 @@ export class Director {
     let depth = 0;
     for (let cause = message; cause !== undefined; cause = cause.answers) depth += 1;
     const { size } = this.#seen;
-    return this.#seen.add(`${kind} ${depth} ${hasEffect} ${this.#version}`).size > size;
+    return this.#seen.add(`${kind} ${depth} ${hasEffect}`).size > size;
   }
 
   #listPoints(moment: string, step: ScenarioStep): SweepPoint[] {
     const { situation } = step;
-    return this.#faults.flatMap((fault) =>
-      sweepFaults[fault]
-        .listVictims(step, this.stage)
-        .map((victim) => ({ moment, situation, fault, victim })),
-    );
+    const points: SweepPoint[] = [];
+    for (const fault of this.#faults)
+      for (const victim of sweepFaults[fault].listVictims(step, this.stage))
+        points.push({ moment, situation, fault, victim });
+    return points;
   }
 
   #listSequels(): SequelName[] {
