@@ -6,15 +6,18 @@
 //! `tokio::spawn` and `tokio::time` need no change, but `std::time`, threads and sockets do. A crash
 //! drops the runtime with all of its tasks.
 //!
-//! A member reaches its peers, its clients and its disk through its [`Host`].
+//! A member reaches its peers, its clients and its disk through its [`Host`]. If the library calls
+//! its peers, [`Rpc`] saves you a type of message. A [`Storage`] tells what is synced from what is not.
 
 #![allow(dead_code, reason = "no adapter needs the whole kit")]
 
+use std::any::Any;
 use std::cell::{Cell, RefCell};
 use std::collections::{BTreeSet, HashMap, HashSet};
 use std::hash::{DefaultHasher, Hash, Hasher};
 use std::io::{self, BufRead, BufReader, BufWriter, Write};
 use std::panic::{self, AssertUnwindSafe, PanicHookInfo};
+use std::pin::Pin;
 use std::sync::{Arc, Mutex, MutexGuard};
 use std::time::Duration;
 
@@ -53,7 +56,7 @@ pub trait Member: Send + Sync + Sized + 'static {
 
 pub trait Message: Clone + Send + 'static {
     /// Returns a name without numbers, and a note such as "term 3, index 7". Both are for reports.
-    fn label(&self) -> (&'static str, String);
+    fn label(&self) -> (String, String);
 }
 
 /// A new cluster. Its members are numbered from 1, and the first of them are the voters.
@@ -166,6 +169,112 @@ impl<M: Message> Host<M> {
     }
 }
 
+/// A message of [`Host::invoke`]: a function to run on a peer's `T`, or what that has returned.
+#[derive(Clone)]
+pub struct Rpc<T> {
+    label: (String, String),
+    content: RpcContent<T>,
+}
+
+impl<T: Clone + 'static> Message for Rpc<T> {
+    fn label(&self) -> (String, String) {
+        self.label.clone()
+    }
+}
+
+impl<T> Rpc<T> {
+    /// Runs a request, and returns its reply. Call this in [`Member::receive`].
+    pub async fn handle(self, target: T) -> Option<Self> {
+        let RpcContent::Request(handle) = self.content else { return None };
+        handle(target).await
+    }
+}
+
+impl<T: Clone + Send + 'static> Host<Rpc<T>> {
+    /// Runs `handle` at a peer, whenever the request is delivered. It returns the reply with a note
+    /// for reports, or `None` to send no reply.
+    pub async fn invoke<R, F>(
+        &self,
+        to: u64,
+        (name, note): (&'static str, String),
+        handle: impl FnOnce(T) -> F + Clone + Send + Sync + 'static,
+        timeout: Duration,
+    ) -> io::Result<R>
+    where
+        R: Clone + Send + Sync + 'static,
+        F: Future<Output = Option<(R, String)>> + Send + 'static,
+    {
+        let content = RpcContent::Request(Arc::new(move |target| {
+            let pending = handle.clone()(target);
+            Box::pin(async move {
+                let (value, note) = pending.await?;
+                let label = (format!("{name}Reply"), note);
+                Some(Rpc { label, content: RpcContent::Reply(Arc::new(value)) })
+            })
+        }));
+        match self.call(to, Rpc { label: (name.into(), note), content }, timeout).await {
+            Some(Rpc { content: RpcContent::Reply(value), .. }) => {
+                Ok(value.downcast_ref::<R>().expect("a reply has the type of its call").clone())
+            }
+            _ => Err(io::ErrorKind::TimedOut.into()),
+        }
+    }
+}
+
+/// One start's view of a disk `D`. Each change is a [`Job`], and they are synced in their order.
+#[derive(Clone)]
+pub struct Storage<M, D> {
+    host: Host<M>,
+    visible: Arc<Mutex<D>>,
+    synced: Arc<Mutex<D>>,
+}
+
+impl<M: Message, D: Clone + Send + 'static> Storage<M, D> {
+    const QUEUE: &'static str = "disk";
+
+    /// Begins with what has been synced.
+    pub fn open(host: &Host<M>, synced: &Arc<Mutex<D>>) -> Self {
+        let visible = Arc::new(Mutex::new(synced.lock().unwrap().clone()));
+        Self { host: host.clone(), visible, synced: synced.clone() }
+    }
+
+    /// Returns what the member sees. A crash loses any change that is made through this.
+    pub fn lock(&self) -> MutexGuard<'_, D> {
+        self.visible.lock().unwrap()
+    }
+
+    /// Makes a change, which shows once it is synced.
+    pub async fn write(
+        &self,
+        kind: &'static str,
+        note: &'static str,
+        change: impl FnOnce(&mut D) + Clone + Send + 'static,
+    ) -> io::Result<()> {
+        let disks = [self.visible.clone(), self.synced.clone()];
+        let effect =
+            move || disks.iter().for_each(|disk| change.clone()(&mut disk.lock().unwrap()));
+        self.host.run(Job { kind, note, queue: Self::QUEUE, can_fail: false }, effect).await
+    }
+
+    /// Makes a change that shows at once, and calls `end` once it is synced.
+    pub fn write_behind(
+        &self,
+        note: &'static str,
+        change: impl FnOnce(&mut D) + Clone + Send + 'static,
+        end: impl FnOnce(io::Result<()>) + Send + 'static,
+    ) {
+        change.clone()(&mut self.lock());
+        let synced = self.synced.clone();
+        let job = Job { kind: "write", note, queue: Self::QUEUE, can_fail: false };
+        self.host
+            .submit(job, move |result| end(result.map(|()| change(&mut synced.lock().unwrap()))));
+    }
+
+    pub fn is_synced(&self) -> bool {
+        !self.host.has_pending_job(Self::QUEUE)
+    }
+}
+
 /// Returns the seed of the current command. Draw the library's timeouts from it.
 pub fn seed() -> u64 {
     SEED.get()
@@ -247,6 +356,14 @@ struct Envelope<M> {
     message: M,
     /// For a reply, the position of its request.
     request: Option<usize>,
+}
+
+type PendingReply<T> = Pin<Box<dyn Future<Output = Option<Rpc<T>>> + Send>>;
+
+#[derive(Clone)]
+enum RpcContent<T> {
+    Request(Arc<dyn Fn(T) -> PendingReply<T> + Send + Sync>),
+    Reply(Arc<dyn Any + Send + Sync>),
 }
 
 struct PendingJob {

@@ -4,22 +4,24 @@
 
 mod kit;
 mod network;
-mod runtime;
 mod storage;
 
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 use std::time::Duration;
 
 use kit::{Host, Member, Reply, Setup, State};
-use network::{Network, Rpc};
+use network::Network;
 use openraft::async_runtime::WatchReceiver;
 use openraft::{ChangeMembers, Config, EmptyNode, Raft, ReadPolicy, ServerState, SnapshotPolicy};
+use openraft_rt::deterministic_rng::DeterministicRng;
 use serde_json::{Value, json};
-use storage::{Disk, SharedDisk, Store};
+use storage::{Disk, Store};
 
+type Rpc = kit::Rpc<Server>;
+type Runtime = DeterministicRng<openraft::TokioRuntime>;
 type Leader = openraft::impls::leader_id_adv::LeaderId<u64, u64>;
 openraft::declare_raft_types!(
-    pub Types: D = u64, R = (), Node = EmptyNode, LeaderId = Leader, AsyncRuntime = runtime::Seeded
+    pub Types: D = u64, R = (), Node = EmptyNode, LeaderId = Leader, AsyncRuntime = Runtime
 );
 
 /// Several leaders can share a term, and are ordered by their IDs.
@@ -31,6 +33,7 @@ fn main() -> std::io::Result<()> {
     kit::serve::<Server>()
 }
 
+#[derive(Clone)]
 struct Server {
     raft: Raft<Types, Store>,
     store: Store,
@@ -39,7 +42,7 @@ struct Server {
 
 impl Member for Server {
     type Message = Rpc;
-    type Disk = SharedDisk;
+    type Disk = Arc<Mutex<Disk>>;
 
     const TICK: Duration = Duration::from_millis(50);
     const OPTIONS: &[&str] = &["pre-vote", "small-limits", "saves-commit", "machine-on-disk"];
@@ -54,11 +57,11 @@ impl Member for Server {
         })
     }
 
-    fn prepare(id: u64, setup: &Setup) -> SharedDisk {
-        Arc::new(Disk::initialize(id, setup.voters).into())
+    fn prepare(id: u64, setup: &Setup) -> Self::Disk {
+        Arc::new(Disk::initialize(id, setup).into())
     }
 
-    async fn start(host: Host<Rpc>, setup: &Setup, disk: &SharedDisk) -> Self {
+    async fn start(host: Host<Rpc>, setup: &Setup, disk: &Self::Disk) -> Self {
         let mut config = Config {
             heartbeat_interval: 50,
             election_timeout_min: 101,
@@ -73,14 +76,19 @@ impl Member for Server {
             config.snapshot_policy = SnapshotPolicy::LogsSinceLast(4);
         }
         let config = Arc::new(config.validate().unwrap());
-        let store = Store::open(host.clone(), setup, disk);
+        let store = Store::open(&host, disk);
+        if !setup.options.contains("machine-on-disk") {
+            let mut disk = store.lock();
+            disk.machine = disk.snapshot.clone();
+        }
         let network = Network { host: host.clone(), peer: 0 };
-        let raft = Raft::new(host.id, config, network, store.clone(), store.clone()).await;
-        Self { raft: raft.expect("the member does not start"), store, host }
+        let raft = Raft::new(host.id, config, network, store.clone(), store.clone());
+        let raft = Runtime::scope(kit::seed(), raft).await.expect("the member does not start");
+        Self { raft, store, host }
     }
 
     async fn receive(&self, _: u64, request: Rpc) -> Option<Rpc> {
-        network::serve(&self.raft, request).await
+        request.handle(self.clone()).await
     }
 
     async fn perform(&self, op: &str, arg: u64) {
@@ -128,7 +136,7 @@ impl Member for Server {
             ..State::default()
         };
         // The metrics lag behind the storage while the library waits for a write.
-        if !self.host.has_pending_job(storage::DISK) {
+        if self.store.is_synced() {
             let ids = disk.purged.into_iter().chain(disk.log.values().map(|entry| entry.log_id));
             state.first = ids.clone().next().map(|id| id.index);
             state.log = Some(ids.map(|id| rank(id.leader_id)).collect());

@@ -1,10 +1,6 @@
 //! openraft's log and state machine. A change to the log shows at once, and is synced by a job.
 
-use std::collections::BTreeMap;
-use std::fmt::Debug;
-use std::io;
-use std::ops::RangeBounds;
-use std::sync::{Arc, Mutex, MutexGuard};
+use std::{collections::BTreeMap, fmt::Debug, io, ops::RangeBounds};
 
 use futures_util::{Stream, TryStreamExt};
 use openraft::storage::*;
@@ -12,14 +8,11 @@ use openraft::type_config::alias::*;
 use openraft::vote::RaftLeaderId;
 use openraft::{Entry, EntryPayload, LogId, Membership, StoredMembership};
 
-use crate::kit::{Host, Job, Setup};
-use crate::{Leader, Types, network::Rpc};
+use crate::kit::{Setup, Storage};
+use crate::{Leader, Rpc, Types};
 
+pub type Store = Storage<Rpc, Disk>;
 pub type Snapshot = SnapshotOf<Types, Vec<u64>>;
-pub type SharedDisk = Arc<Mutex<Disk>>;
-
-/// The queue of all jobs that write.
-pub const DISK: &str = "disk";
 
 #[derive(Clone, Default)]
 pub struct Machine {
@@ -29,55 +22,23 @@ pub struct Machine {
 
 #[derive(Clone, Default)]
 pub struct Disk {
+    saves_commit: bool,
     vote: Option<VoteOf<Types>>,
     committed: Option<LogIdOf<Types>>,
     pub purged: Option<LogIdOf<Types>>,
     pub log: BTreeMap<u64, EntryOf<Types>>,
-    snapshot: Machine,
+    pub snapshot: Machine,
     pub machine: Machine,
 }
 
 impl Disk {
     /// A voter has the entry that `Raft::initialize` writes, and a spare has nothing.
-    pub fn initialize(id: u64, voters: u64) -> Self {
-        let members = Membership::new_with_defaults(vec![(1..=voters).collect()], []);
+    pub fn initialize(id: u64, Setup { voters, options, .. }: &Setup) -> Self {
+        let members = Membership::new_with_defaults(vec![(1..=*voters).collect()], []);
         let log_id = LogId::new(Leader::new(0, 0).to_committed(), 0);
         let entry = Entry { log_id, payload: EntryPayload::Membership(members) };
-        Self { log: (id <= voters).then_some((0, entry)).into_iter().collect(), ..Self::default() }
-    }
-}
-
-#[derive(Clone)]
-pub struct Store {
-    host: Host<Rpc>,
-    setup: Setup,
-    visible: SharedDisk,
-    synced: SharedDisk,
-}
-
-impl Store {
-    pub fn open(host: Host<Rpc>, setup: &Setup, synced: &SharedDisk) -> Self {
-        let mut disk = synced.lock().unwrap().clone();
-        if !setup.options.contains("machine-on-disk") {
-            disk.machine = disk.snapshot.clone();
-        }
-        Self { host, setup: setup.clone(), visible: Arc::new(disk.into()), synced: synced.clone() }
-    }
-
-    pub fn lock(&self) -> MutexGuard<'_, Disk> {
-        self.visible.lock().unwrap()
-    }
-
-    /// Makes a change, which shows once it is synced.
-    async fn write(
-        &self,
-        kind: &'static str,
-        note: &'static str,
-        change: impl Fn(&mut Disk) + Send + 'static,
-    ) -> io::Result<()> {
-        let disks = [self.visible.clone(), self.synced.clone()];
-        let effect = move || disks.iter().for_each(|disk| change(&mut disk.lock().unwrap()));
-        self.host.run(Job { kind, note, queue: DISK, can_fail: false }, effect).await
+        let log = BTreeMap::from_iter((id <= *voters).then_some((0, entry)));
+        Self { log, saves_commit: options.contains("saves-commit"), ..Self::default() }
     }
 }
 
@@ -108,7 +69,7 @@ impl RaftLogStorage<Types> for Store {
         self.write("write", "the vote", move |disk| disk.vote = Some(vote)).await
     }
     async fn save_committed(&mut self, committed: Option<LogIdOf<Types>>) -> io::Result<()> {
-        if !self.setup.options.contains("saves-commit") {
+        if !self.lock().saves_commit {
             return Ok(());
         }
         self.write("write", "the commit index", move |disk| disk.committed = committed).await
@@ -121,12 +82,8 @@ impl RaftLogStorage<Types> for Store {
         I: IntoIterator<Item = EntryOf<Types>, IntoIter: Send> + Send,
     {
         let entries = Vec::from_iter(entries.into_iter().map(|entry| (entry.log_id.index, entry)));
-        self.lock().log.extend(entries.clone());
-        let synced = self.synced.clone();
-        let job = Job { kind: "write", note: "entries", queue: DISK, can_fail: false };
-        self.host.submit(job, move |result| {
-            flushed.io_completed(result.map(|()| synced.lock().unwrap().log.extend(entries)));
-        });
+        let append = move |disk: &mut Disk| disk.log.extend(entries);
+        self.write_behind("entries", append, |result| flushed.io_completed(result));
         Ok(())
     }
     async fn truncate_after(&mut self, last: Option<LogIdOf<Types>>) -> io::Result<()> {
@@ -149,7 +106,7 @@ impl RaftSnapshotBuilder<Types> for Store {
         let snapshot = Snapshot { meta: machine.meta.clone(), snapshot: machine.values.clone() };
         let keep_newer = move |disk: &mut Disk| {
             if disk.snapshot.meta.last_log_id < machine.meta.last_log_id {
-                disk.snapshot = machine.clone();
+                disk.snapshot = machine;
             }
         };
         self.write("snapshot", "its own", keep_newer).await?;
@@ -181,7 +138,7 @@ impl RaftStateMachine<Types> for Store {
                     machine.meta.last_membership = StoredMembership::new(Some(log_id), members);
                 }
             }
-            self.write("apply", "an entry", move |disk| disk.machine = machine.clone()).await?;
+            self.write("apply", "an entry", move |disk| disk.machine = machine).await?;
             responder.into_iter().for_each(|responder| responder.send(()));
         }
         Ok(())
@@ -195,9 +152,7 @@ impl RaftStateMachine<Types> for Store {
         values: Vec<u64>,
     ) -> io::Result<()> {
         let machine = Machine { meta: meta.clone(), values };
-        let install = move |disk: &mut Disk| {
-            (disk.snapshot, disk.machine) = (machine.clone(), machine.clone())
-        };
+        let install = |disk: &mut Disk| (disk.snapshot, disk.machine) = (machine.clone(), machine);
         self.write("snapshot", "the leader's", install).await
     }
     async fn get_current_snapshot(&mut self) -> io::Result<Option<Snapshot>> {
