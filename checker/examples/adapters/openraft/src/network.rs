@@ -22,14 +22,15 @@ impl RaftNetworkFactory<Types> for Network {
     }
 }
 
-/// Defines the method for a request, from the peer's handler and the note on its reply.
+/// Defines the method for a request, from the peer's handler and the notes on both messages.
 macro_rules! rpc {
-    ($name:literal, $method:ident($request:ident) -> $reply:ident, $handler:ident, $note:expr) => {
+    ($name:literal, $method:ident($request:ident) -> $reply:ident,
+        $handler:ident, $describe_request:expr, $describe_reply:expr) => {
         async fn $method(&mut self, rpc: $request<Types>, _: RPCOption) -> Outcome<$reply<Types>> {
-            let label = ($name, rpc.to_string());
+            let label = ($name, $describe_request(&rpc));
             let handle = |peer: Server| async move {
                 let reply = peer.raft.$handler(rpc).await.ok()?;
-                Some((reply.clone(), $note(reply)))
+                Some((reply.clone(), $describe_reply(&reply)))
             };
             let reply = self.host.invoke(self.peer, label, handle, 3 * Server::TICK).await;
             Ok(reply.map_err(|error| Unreachable::new(&error))?)
@@ -37,7 +38,12 @@ macro_rules! rpc {
     };
 }
 
-fn describe_append(reply: AppendResult<Types>) -> String {
+fn describe_append(request: &AppendEntriesRequest<Types>) -> String {
+    let previous = request.prev_log_id.map_or(0, |id| id.index);
+    format!("vote {}, after {previous}, entries {}", request.vote, request.entries.len())
+}
+
+fn describe_append_reply(reply: &AppendResult<Types>) -> String {
     match reply {
         Ok(last) => format!("has {}", last.map_or(0, |id| id.index)),
         Err(error) => error.to_string(),
@@ -50,11 +56,13 @@ impl RaftNetworkV2<Types> for Network {
     type SnapshotData = Vec<u64>;
 
     rpc!("Append", append_entries(AppendEntriesRequest) -> AppendResult,
-        append_entries, describe_append);
-    rpc!("Vote", vote(VoteRequest) -> VoteResponse, vote, |reply| format!("{reply}"));
-    rpc!("PreVote", pre_vote(VoteRequest) -> VoteResponse, pre_vote, |reply| format!("{reply}"));
+        append_entries, describe_append, describe_append_reply);
+    rpc!("Vote", vote(VoteRequest) -> VoteResponse,
+        vote, ToString::to_string, ToString::to_string);
+    rpc!("PreVote", pre_vote(VoteRequest) -> VoteResponse,
+        pre_vote, ToString::to_string, ToString::to_string);
     rpc!("Transfer", transfer_leader(TransferLeaderRequest) -> TransferLeaderResponse,
-        handle_transfer_leader, |reply| format!("{reply:?}"));
+        handle_transfer_leader, ToString::to_string, |reply| format!("{reply:?}"));
 
     async fn full_snapshot(
         &mut self,

@@ -1,4 +1,4 @@
-//! openraft's log and state machine. A change to the log shows at once, and is synced by a job.
+//! openraft's log and state machine. New entries show at once, and are synced by a job.
 
 use std::{collections::BTreeMap, fmt::Debug, io, ops::RangeBounds};
 
