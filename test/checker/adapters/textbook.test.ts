@@ -49,6 +49,20 @@ for (const [switches, property] of [
   });
 }
 
+slowTest("timeouts that collide in a tick do not count toward --max-rounds", async (context) => {
+  const options = `--steps 20000 --members 3 --max-rounds 3 --seed ${getTestSeed(context)}`;
+  const report = await search(options, "plain preVote closeTimeouts");
+  expect(report).toMatchObject({ answer: "pass", failures: [] });
+  // Only split votes make a recovery take this long.
+  expect(report.recoveries.ticks).toBeGreaterThan(2 * 8);
+});
+
+extendedTest("a stale member's campaigns still exceed --max-rounds", async (context) => {
+  const options = `--first --members 3 --max-rounds 2 --seed ${getTestSeed(context)}`;
+  const { failures } = await search(options, "plain closeTimeouts");
+  expect(failures).toMatchObject([{ property: "ElectionRounds", verdict: "violated" }]);
+});
+
 extendedTest("a member that replies before its write has ended fails", async (context) => {
   const report = await search(`--first --seed ${getTestSeed(context)}`, "plain repliesEarly");
   expect(report.answer).toBe("fail");

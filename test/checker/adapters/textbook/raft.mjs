@@ -47,7 +47,8 @@ export class Raft {
 
   resetTimer() {
     this.elapsed = 0;
-    this.timeout = minTimeout + (this.seed % (maxTimeout - minTimeout + 1));
+    const shortest = this.switches.closeTimeouts ? maxTimeout - 1 : minTimeout;
+    this.timeout = shortest + (this.seed % (maxTimeout - shortest + 1));
   }
 
   tick() {

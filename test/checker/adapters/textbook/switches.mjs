@@ -22,6 +22,11 @@ const designs = {
   stopsOnError: "A failed write shuts the member down, and is not tried again",
 };
 
+/** These are correct too, but make a search slower. Each is off unless an argument names it. */
+const tunings = {
+  closeTimeouts: "The timeouts spread over a single tick, so that most of them collide",
+};
+
 /** Mistakes of the library or of its adapter. Each is off unless an argument names it. */
 const bugs = {
   forgetsVote: "The vote is not stored",
@@ -49,7 +54,8 @@ export function parseSwitches(args) {
   for (const arg of args) {
     const [name, value] = arg.replace(/^no-/, "").split("=");
     if (name === "network" || name === "hide") settings[name] = value;
-    else if (name in designs || name in bugs) settings.fixed[name] = !arg.startsWith("no-");
+    else if (name in { ...designs, ...tunings, ...bugs })
+      settings.fixed[name] = !arg.startsWith("no-");
     else if (name !== "plain") throw new Error(`unknown switch ${arg}`);
   }
   if (args.includes("plain")) for (const name in designs) settings.fixed[name] ??= false;
