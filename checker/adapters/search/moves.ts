@@ -4,7 +4,7 @@ import { maxMembers } from "#checker/adapters/protocol/schema.ts";
 import { drawSeed } from "#checker/adapters/run/calm-cluster.ts";
 import type { Setup } from "#checker/adapters/run/schedule.ts";
 import { rarely, sometimes, usually, type Random } from "#checker/methods/random.ts";
-import { chaseRead, Chaser } from "./chases.ts";
+import { chaseRead, Chaser, write } from "./chases.ts";
 import {
   deliverOld,
   passTime,
@@ -15,7 +15,7 @@ import {
   spreadAndPump,
   watchCommits,
 } from "./deliveries.ts";
-import { contest, duel, echo, electSomebody } from "./elections.ts";
+import { contest, duel, echo, electSomebody, runElection } from "./elections.ts";
 import { recoverIfUnusual, recoverWithTasks } from "./endings.ts";
 import type { Prefix } from "./guide.ts";
 import type { Nemesis } from "./nemesis.ts";
@@ -54,6 +54,8 @@ export async function takeMoves(nemesis: Nemesis, prefix: Prefix | null): Promis
   nemesis.chase = new Chaser(nemesis).chase;
 
   if (prefix === null) {
+    if (nemesis.profile.moves.includes("addLearner") && random.happens(sometimes))
+      await beginWithLearner(nemesis);
     for (const id of nemesis.members)
       if (random.happens(nemesis.profile.slowMember)) await nemesis.act("stall", id);
     for (let left = random.drawInteger(4); left > 0; left -= 1) await leaveTail(nemesis);
@@ -71,6 +73,15 @@ export async function takeMoves(nemesis: Nemesis, prefix: Prefix | null): Promis
     if (await recoverIfUnusual(nemesis)) return;
   }
   if (random.happens(recoveredPercent)) await recoverWithTasks(nemesis);
+}
+
+/** Few runs would otherwise make their moves beside a learner that has caught up. */
+async function beginWithLearner(nemesis: Nemesis): Promise<void> {
+  const { members, run } = nemesis;
+  if (members.length === run.setup.voters || !(await runElection(nemesis, 1, members, 3))) return;
+  await write(nemesis, members);
+  await nemesis.act("addLearner", 1, members.length);
+  await passTime(nemesis, members, 2);
 }
 
 /** A member that waits for its disk takes no part in the moves, so most such stalls must soon end. */

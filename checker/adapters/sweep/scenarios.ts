@@ -126,6 +126,21 @@ const change =
     return settleStage(stage, () => hasChanged(stage, op, target));
   };
 
+/** Takes a change only as far as the leader's voters show it, so a joint configuration is not yet left. */
+const begin =
+  (op: ChangeName, pick: (stage: Stage) => number): Act =>
+  async (stage) => {
+    const [leader, { states }] = [leaderOf(stage), stage.run];
+    const { voters } = states[leader]!;
+    const hasBegun = (): boolean => states[leader]!.voters !== voters;
+    await stage.act(op, leader, pick(stage));
+    for (let left = stage.electionTicks; left > 0 && !hasBegun(); left -= 1) {
+      await stage.act("tick", leader, 1);
+      await flush(stage, stage.members, hasBegun);
+    }
+    return hasBegun();
+  };
+
 /** Asks for two changes at once. A library makes a joint change of them, or must be asked again for the second. */
 const replace =
   (pick: (stage: Stage) => number): Act =>
@@ -200,6 +215,8 @@ const rows: Row[] = [
   ["replacing a follower",         [3],          ["add", "remove"],                calm, [replace(lastVoterOf)]],
   ["replacing the leader",         [2],          ["add", "remove"],                calm, [replace(leaderOf)]],
   ["replacing an absent member",   [3],          ["add", "remove"],                calm, [without(3, replace(lastVoterOf))]],
+  ["finishing an addition",        [3],          ["add"],                          [...calm, without(spareOf, begin("add", spareOf))], [catchUp]],
+  ["finishing a removal",          [4],          ["remove"],                       [...calm, without(4, begin("remove", lastVoterOf))], [catchUp]],
   ["rejoining",                    [3],          ["rejoin"],                       [...calm, leave], [change("add", lastVoterOf)]],
 
   ["catching up",                  [3],          [],                               lagging, [catchUp]],

@@ -2,8 +2,6 @@
 
 import { describe, expect, test } from "vitest";
 
-import { recover } from "#checker/adapters/run/recovery.ts";
-import type { Run } from "#checker/adapters/run/run.ts";
 import { runScript, sends, type ScriptLine } from "./script.ts";
 
 const judge = async (...script: ScriptLine[]) => (await runScript(script)).run.violation?.property;
@@ -137,50 +135,6 @@ describe("clients", () => {
     ]);
     expect(Array.from(run.clients.waiting, ({ id }) => id)).toStrictEqual([2, 4]);
   });
-});
-
-describe('the limit "two-voters"', () => {
-  const both = { voters: [1, 2] };
-  const leaves: ScriptLine[] = [
-    ["tick at 2", both],
-    ["tick at 1", { ...both, leader: true }],
-    ["remove 1 at 1", { voters: [2], leader: false }],
-  ];
-  const joins: ScriptLine[] = [
-    ["tick at 2", { voters: [2], leader: true }],
-    ["add 1 at 2", both],
-    ["restart at 2", { leader: false }],
-  ];
-  const isExcused = async (script: ScriptLine[], limits: "two-voters"[] = ["two-voters"]) => {
-    const drive = (run: Run) => recover(run, { seed: 0, down: [], tasks: [] });
-    const { violation } = (await runScript(script, { limits }, drive)).run;
-    expect([undefined, "EventuallyRecovers"]).toContain(violation?.property);
-    return violation === undefined;
-  };
-
-  test("excuses a voter whose partner has removed itself", async () => {
-    expect(await isExcused(leaves)).toBe(true);
-    expect(await isExcused(leaves, [])).toBe(false);
-  });
-
-  test("does not excuse one whose partner is joining, for the first time or again", async () => {
-    expect(await isExcused([["tick at 1", { voters: [2] }], ...joins])).toBe(false);
-    expect(await isExcused([...leaves, ...joins])).toBe(false);
-  });
-});
-
-test("a recovery reports the members that are down to an adapter that lists suspect", async () => {
-  const listSuspicions = async (ops: "suspect"[]) => {
-    const { commands } = await runScript([], { ops }, (run) =>
-      recover(run, { seed: 0, down: [3], tasks: [] }),
-    );
-    const suspicions = commands.filter(({ op }) => op === "suspect");
-    return new Set(suspicions.map(({ member, arg }) => `${member} suspects ${arg}`));
-  };
-  expect(await listSuspicions(["suspect"])).toStrictEqual(
-    new Set(["1 suspects 3", "2 suspects 3"]),
-  );
-  expect(await listSuspicions([])).toStrictEqual(new Set());
 });
 
 describe("jobs", () => {

@@ -13,7 +13,11 @@ export const sends = { sent: [{ to: 1, type: "Message", body: 0 }] };
 
 const noEvents = { sent: [], acked: [], refused: [], unknown: [], reads: [] };
 
-/** @param drive - Takes further steps, which change nothing. */
+/**
+ * Members 1 to 3 are voters. There is a spare if a command goes to member 4.
+ *
+ * @param drive - Takes further steps, which change nothing.
+ */
 export async function runScript(
   script: readonly ScriptLine[],
   hello: Partial<Hello> = {},
@@ -33,7 +37,7 @@ export async function runScript(
 
   const run = new Run(
     lane as unknown as Lane,
-    { members: 3, voters: 3, seed: 0 },
+    { members: script.some(([command]) => command.includes("at 4")) ? 4 : 3, voters: 3, seed: 0 },
     {
       hello: { electionTicks: 2, network: "any", ops: [], ...hello },
       skip: [],

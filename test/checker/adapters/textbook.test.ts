@@ -15,6 +15,9 @@ for (const [defineTest, switches] of [
   [slowTest, "network=stream"],
   [extendedTest, "hide=log,first,commit,votersIndex"],
   [extendedTest, "hide=log,first,commit,votersIndex,term,vote,outgoing,learners"],
+  [slowTest, "forwards"],
+  // A minority must not stay down if a joint configuration may need it.
+  [extendedTest, "joint hide=outgoing"],
   // A recovery must not switch off a member that is joining.
   [slowTest, "plain catchesUp batches"],
   [slowTest, "plain joinsAsLearner hide=learners"],
