@@ -389,14 +389,21 @@ export const recoveryOfOne =
 export const catchUpIn =
   (scenario: ScenarioName): SearchLister =>
   (question) => {
-    const setup = withAnyNetwork((network) =>
-      buildAllowedSetup(question, { ...network, scenario }),
-    );
-    const electionTicks = selectElectionTicks(question, [minStableElectionTick]);
-    const scope = { kind: "catchUp", seed: question.options.seed ?? 1, electionTicks } as const;
+    const setup = buildAllowedSetup(question, { scenario });
     const where = `in one run of the scenario ${setup.scenario.name}`;
-    return [{ name: nameSample(`catch-up/${scenario}`, where), scope, setup }];
+    return [runUntilCaughtUp(question, setup, { id: scenario, where })];
   };
+
+/** The same for any initial state. */
+export function runUntilCaughtUp(
+  question: Question,
+  setup: ModelSetup,
+  { id, where }: Pick<SearchName, "id" | "where">,
+): Search {
+  const electionTicks = selectElectionTicks(question, [minStableElectionTick]);
+  const scope = { kind: "catchUp", seed: question.options.seed ?? 1, electionTicks } as const;
+  return { name: nameSample(`catch-up/${id}`, where), scope, setup: withAnyNetwork(setup) };
+}
 
 /** Small clusters in unusual initial states: the most promising ones, or all others. */
 export const generatedStarts =
@@ -460,14 +467,13 @@ function findTiming({ variant }: Question): Pick<NetworkModel, "skew" | "delay">
 
 /** Returns the model in which samples and proofs record their counterexamples. */
 const buildEmptyCluster = (question: Question, defaults: ModelOptions = {}): ModelSetup =>
-  withAnyNetwork((network) =>
-    buildSuiteSetup(question, { ...defaults, ...network, scenario: "bootstrap" }),
-  );
+  withAnyNetwork(buildSuiteSetup(question, { ...defaults, scenario: "bootstrap" }));
 
-/** Builds a model that can repeat any random execution. */
-function withAnyNetwork(build: (network: ModelOptions) => ModelSetup): ModelSetup {
-  const setup = build({ delay: "async", order: "any" });
-  return { ...setup, searchConfig: withoutStateSpaceReductions(setup.searchConfig) };
+/** Returns a model that can repeat any random execution. */
+function withAnyNetwork(setup: ModelSetup): ModelSetup {
+  const network = { delay: "async", skew: "async", order: "any" } as const;
+  const searchConfig = overrideSearchConfig(setup.searchConfig, network);
+  return { ...setup, searchConfig: withoutStateSpaceReductions(searchConfig) };
 }
 
 // Simulation

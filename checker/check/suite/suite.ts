@@ -18,7 +18,14 @@ import { supports } from "#model/cluster/variants/unsupported.ts";
 import { mayLoseWrites } from "#model/raft/disk.ts";
 import { allowsJointChanges, hasLease } from "#model/raft/rules.ts";
 import { listAllowedSizes, usualSize } from "./allowed-clusters.ts";
-import { anyCrashes, laggingVoter, memberDown, splitVotes, tiedVotes } from "./faults/elections.ts";
+import {
+  anyCrashes,
+  laggingVoter,
+  laggingVoterRun,
+  memberDown,
+  splitVotes,
+  tiedVotes,
+} from "./faults/elections.ts";
 import { firstTarget, hasLargeCluster, otherTargets } from "./faults/fault.ts";
 import { deafLeader, followerDisrupts, followerReturns } from "./faults/links.ts";
 import { jointRemoval, leaderLeaves, soleVoter } from "./faults/membership.ts";
@@ -263,6 +270,7 @@ const quickSuite: readonly SuiteLine[] = [
   [soleVoter,                                        [safety, reads],           attempt],
   [soleRecovery,                                     [recovers],                attempt],
   [laggingVoter,                                     [stable],                  attempt],
+  [laggingVoterRun,                                  [recovers, safety, own],   attempt],
   [memberDown,                                       [own],                     attempt],
   [anyCrashes,                                       [own],                     attempt],
   [largeShortRejoin,                                 [commits],                 required],

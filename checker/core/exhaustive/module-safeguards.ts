@@ -1,6 +1,6 @@
 /** Ensures that searches remain sound when the variant is a user-supplied module. */
 
-import { listReasons, weaken, type Finding } from "#checker/core/findings/finding.ts";
+import { hasReason, listReasons, weaken, type Finding } from "#checker/core/findings/finding.ts";
 import type { MethodOutcome } from "#checker/core/findings/method.ts";
 import { TermNormalizationError } from "#checker/core/variant-steps/step-call.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
@@ -26,11 +26,12 @@ export async function searchWithModuleSafeguards(
     const searchConfig = withoutTermNormalization(setup.searchConfig);
     const { findings, searches } = await search({ ...setup, searchConfig });
     const note = `term normalization is disabled, because ${error.reason}`;
-    const limitation = { kind: "notNormalized", cause: error.reason } as const;
-    const explain = (finding: Finding): Finding =>
-      finding.verdict === "undecided" && finding.property.kind === "progress"
-        ? weaken(finding, [limitation, ...listReasons(finding)])
-        : { ...finding, notes: [note, ...(finding.notes ?? [])] };
+    const explain = (finding: Finding): Finding => {
+      if (finding.verdict !== "undecided" || finding.property.kind !== "progress")
+        return { ...finding, notes: [note, ...(finding.notes ?? [])] };
+      const kind = hasReason(finding, "campaigns") ? "blindToLivelock" : "notNormalized";
+      return weaken(finding, [{ kind, cause: error.reason }, ...listReasons(finding)]);
+    };
     return { findings: findings.map(explain), searches };
   }
 }

@@ -68,6 +68,7 @@ const shortfalls: Row[] = [
 const omissions: Row[] = [
   [{ kind: "notStarted" }, "before this search began"],
   [{ kind: "unconfirmedState" }, "a state seems to violate it"],
+  [{ kind: "blindToLivelock", cause: "it reads terms" }, "cannot find a livelock"],
   [{ kind: "notNormalized", cause: "it reads terms" }, "because it reads terms"],
   [{ kind: "timeDeadlock" }, "time"],
   [{ kind: "timelessCycle" }, "time can stop forever"],

@@ -3,7 +3,7 @@
 import { without } from "es-toolkit";
 
 import { listAllowedSizes, usualSize } from "#checker/check/suite/allowed-clusters.ts";
-import { upTo, type SearchLister } from "#checker/check/suite/searches.ts";
+import { runUntilCaughtUp, upTo, type SearchLister } from "#checker/check/suite/searches.ts";
 import type { Scenario } from "#model/cluster/scenarios/scenarios.ts";
 import { quorumSize } from "#model/raft/quorum.ts";
 import { formatList } from "#traces/util/format.ts";
@@ -44,10 +44,28 @@ export const splitVotes = forEachTarget(third, (target, members) =>
 export const laggingVoterId = "lagging-voter";
 
 /**
- * An election needs the vote of a member that is as far behind as in rejoin. A livelock there has few states. The
- * limit is for modules that cross the lag entry by entry once they have a leader.
+ * An election needs the vote of a member that is as far behind as in rejoin. etcd has 500 states there, or 13,000
+ * with four or five members. The limit is for modules that cross the lag entry by entry once they have a leader.
  */
 export const laggingVoter: SearchLister = (question) =>
+  searchLaggingVoter(question).map((search) => ({
+    ...search,
+    scope: { kind: "scenario", isBrief: true },
+    maxStates: search.setup.scenario.members > usualSize ? 15_000 : 3000,
+    // Such a module can also defeat the renumbering of indexes, which says nothing about its elections.
+    tolerates: ["notNormalized", "spuriousPath", "timelessCycle"],
+  }));
+
+/** If that search gives up, one run must elect a leader there and catch up. That works in a cluster of any size. */
+export const laggingVoterRun: SearchLister = (question) =>
+  searchLaggingVoter(question)
+    .filter(({ skipReason }) => skipReason === undefined)
+    .map(({ name, setup }) => ({
+      ...runUntilCaughtUp(question, setup, name),
+      unlessProved: name.id,
+    }));
+
+const searchLaggingVoter: SearchLister = (question) =>
   searchFirstAllowed(question, [usualSize], (members) => {
     if (members.length < usualSize) return null;
     return defineOutage(third, members, (down) => ({
@@ -58,13 +76,7 @@ export const laggingVoter: SearchLister = (question) =>
         .map((laggard) => createLaggingVoter(laggard, down, members)),
       isLarge: true,
     }));
-  }).map((search) => ({
-    ...excuseExclusion(search),
-    scope: { kind: "scenario", isBrief: true },
-    maxStates: 3000,
-    // Such a module can also defeat the renumbering of indexes, which says nothing about its elections.
-    tolerates: ["notNormalized", "spuriousPath", "timelessCycle"],
-  }));
+  }).map(excuseExclusion);
 
 function createLaggingVoter(laggard: string, down: MemberNames, members: MemberNames): Scenario {
   const last = 1035;

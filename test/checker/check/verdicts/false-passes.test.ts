@@ -118,6 +118,34 @@ extendedTest("a livelock that needs the long lag does not pass a quick check", a
   expect(culprit!.reason).toContain("runs only while a member is far behind");
 });
 
+extendedTest.for([4, 7])(
+  "an election that needs a lagging voter is also tried with %d members",
+  async (members) => {
+    const check = (variant: AnyVariant) => {
+      const plan = planFor(variant, { members, quick: true });
+      return runPlan({
+        ...selectTasks(plan, "lagging-voter", "catch-up/lagging-voter"),
+        assessesCoverage: false,
+      });
+    };
+    const { verdict, culprit } = await check(findCase("ignores-far-candidate"));
+    expect(verdict).toBe("fail");
+    expect(replay(parseTrace(JSON.stringify(culprit!.trace))).ok).toBe(true);
+    expect((await check(findCase("one-entry"))).verdict).toBe("pass");
+  },
+);
+
+slowTest("endless campaigns there do not pass for lack of a cycle", async () => {
+  const refusesFar = edit(
+    "index >= last.index",
+    "index >= last.index && index < last.index + 500",
+    paperRaft,
+  );
+  const { verdict, culprit } = await runSearch(refusesFar, "lagging-voter");
+  expect(verdict).toBe("unknown");
+  expect(culprit!.reason).toContain("cannot find a livelock in which terms grow");
+});
+
 const goesBackByOne = () => edit("Math.min(index, rejectHint + 1)", "index", paperRaft);
 
 slowTest("one run follows a port that goes back entry by entry across the whole lag", async () => {
