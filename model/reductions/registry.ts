@@ -101,7 +101,7 @@ const definitions = {
       startsWithDownMember(scenario),
   },
   "finished reads": {
-    description: "Ends an execution once all of its reads have completed.",
+    description: "Ends an execution once none of its reads can be stale.",
     option: "abstraction",
     isEnabled: ({ reductions }) => reductions.abstraction === "reads",
   },

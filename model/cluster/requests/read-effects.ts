@@ -6,22 +6,16 @@ import type { Member } from "#model/cluster/member.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import { advanceReadLoop, listOpenRequests } from "./reads.ts";
 
-/**
- * Adds to a transition its effect on the server's read state and on clients.
- *
- * @param alwaysAttachesEffect - Attaches a shared effect even to transitions that clients cannot
- *   observe, so that the environment can disable every step once all reads have finished.
- */
+/** Adds to a transition its effect on the server's read state and on clients. */
 export function attachClientReadEffect(
   transition: ModelMemberTransition,
   before: Member,
   rules: RaftRules,
-  alwaysAttachesEffect: boolean,
 ): ModelMemberTransition {
   const { next, read } = advanceReadLoop(before, transition, rules);
-  const advanced = { ...transition, localState: next };
-  const hasEffect = alwaysAttachesEffect || changesClients(read, before);
-  return hasEffect ? extendEffect(advanced, { read }) : advanced;
+  const advanced =
+    next === transition.localState ? transition : { ...transition, localState: next };
+  return changesClients(read, before) ? extendEffect(advanced, { read }) : advanced;
 }
 
 /**

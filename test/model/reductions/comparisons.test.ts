@@ -74,8 +74,9 @@ const smallModels: Record<ReductionName, ModelSetupOptions> = {
   "unread values": { scenario: leaderless, searchConfig: forProgress },
   "stable leader": { scenario: leaderless, searchConfig: { abstraction: "safety" } },
   "down members": { scenario: createScenario("x--"), searchConfig: forProgress },
+  // With late application, a read is followed until it is served. finished-reads.test.ts tests earlier ends.
   "finished reads": {
-    scenario: withLaggingFollower(createScenario("Lf")),
+    scenario: { ...withLaggingFollower(createScenario("Lf")), appliesLate: true },
     searchConfig: { abstraction: "reads", maxCampaigns: 0 },
     budgets: { reads: 1 },
   },
