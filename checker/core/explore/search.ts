@@ -1,15 +1,15 @@
 /** The state of one breadth-first search, which the loop in bfs.ts updates. */
 
 import { CachedSystem } from "./cached-system.ts";
-import { ProjectionCache } from "./caches.ts";
 import { CachedCanonicalizer } from "./canonicalizer.ts";
 import { ComponentTable } from "./components.ts";
 import { StateGraphBuilder } from "./graph.ts";
-import { Interner } from "./interner.ts";
 import { InvariantChecker } from "./invariant-checker.ts";
 import { IntegerList } from "./memory.ts";
 import { RowTable } from "./row-table.ts";
+import { StateClasses } from "./state-classes.ts";
 import { noState, SuccessorBatch } from "./successor-batch.ts";
+import { memoizeByObject } from "#model/memoize.ts";
 import type {
   GlobalState,
   InvariantProperty,
@@ -53,6 +53,10 @@ export class Exploration<LocalState, Shared, Observation, SharedObservation> {
   readonly batch: SuccessorBatch<LocalState, Shared>;
   readonly #canonicalizer: CachedCanonicalizer<LocalState, Shared> | null;
   readonly #row: Int32Array;
+  readonly #classify = memoizeByObject(
+    (keyOf: (localState: LocalState) => string) =>
+      new StateClasses(this.visited, this.components, keyOf),
+  );
 
   constructor(
     system: TransitionSystem<LocalState, Shared> &
@@ -137,15 +141,6 @@ export class Exploration<LocalState, Shared, Observation, SharedObservation> {
     keyOf: (localState: LocalState) => string,
     isFlagged: (localStates: readonly LocalState[]) => boolean,
   ): Uint8Array {
-    const { components } = this;
-    const representatives = new Interner(keyOf);
-    const flags = new ProjectionCache(
-      components.processCount,
-      (id) => (components.isShared(id) ? 0 : representatives.idOf(components.localStateOf(id))),
-      (ids) => Number(isFlagged(ids.map((id) => representatives.valueOf(id)))),
-    );
-    return new Uint8Array(this.states).map((_, state) =>
-      flags.get(this.visited.read(state, this.#row), 0),
-    );
+    return this.#classify(keyOf).flag(this.states, isFlagged);
   }
 }

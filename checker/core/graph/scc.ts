@@ -116,14 +116,22 @@ export function findSccs(
   return { count, componentOf: lowLink, order: order.subarray(0, completedCount) };
 }
 
-/** Cached decompositions, by graph and excluded labels. */
+/**
+ * Memoizes `findSccs` by graph. Callers must not modify the result.
+ *
+ * Most labels lie on no cycle: a crash, for example, spends a budget. To exclude such edges changes no component,
+ * and leaves their order valid. So most analyses of a graph share one decomposition.
+ */
+export const findSccsCached = (graph: StateGraph, excludedLabels: number): SccDecomposition =>
+  getSccCache(graph)(excludedLabels === 0 ? 0 : unionOfLabelsOnCycles(graph) & excludedLabels);
+
 const getSccCache = memoizeByObject((graph: StateGraph) =>
   memoize((excludedLabels: number) => findSccs(graph, excludedLabels)),
 );
 
-/** Memoizes `findSccs` by graph and excluded labels. Callers must not modify the result. */
-export const findSccsCached = (graph: StateGraph, excludedLabels: number): SccDecomposition =>
-  getSccCache(graph)(excludedLabels === 0 ? 0 : unionOfEdgeLabels(graph) & excludedLabels);
+const unionOfLabelsOnCycles = memoizeByObject((graph: StateGraph): number =>
+  unionOfEdgeLabels({ edgeLabels: unionOfLabelsByComponent(graph, findSccsCached(graph, 0), 0) }),
+);
 
 /** Tests whether the edges without any of the `excludedLabels` form a cycle, such as a self-loop. */
 export function hasCycle(graph: StateGraph, excludedLabels: number): boolean {
@@ -136,7 +144,7 @@ export function hasCycle(graph: StateGraph, excludedLabels: number): boolean {
 }
 
 /** Returns the label bits that occur on at least one edge. */
-export function unionOfEdgeLabels({ edgeLabels }: StateGraph): number {
+export function unionOfEdgeLabels({ edgeLabels }: Pick<StateGraph, "edgeLabels">): number {
   let union = 0;
   for (let edge = 0; edge < edgeLabels.length; edge += 1) union |= edgeLabels[edge]!;
   return union;

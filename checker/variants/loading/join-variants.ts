@@ -34,6 +34,7 @@ import {
   stepWithoutOutput,
   type ConcreteTimeoutStepFunction as Step,
   type InputWithChosenTimeouts as Input,
+  type InputWithoutTimeoutDraws,
 } from "#model/raft/inputs.ts";
 import type { NodeState, VariantModuleState } from "#model/raft/node.ts";
 import { quorumSize } from "#model/raft/quorum.ts";
@@ -83,12 +84,11 @@ export function joinVariants(
   const base = ends.old.steps.base || ends.new.steps.base ? joinSteps(ends, "base") : null;
 
   const constants = joinConstants(modules.flatMap((module) => module.constants ?? []));
-  const needsNoAudit = modules.every(({ steps }) => steps === undefined);
   const branches = createCheckedVariantTransitions({
     file: name,
     step: checked,
     constants,
-    needsNoAudit,
+    isBuiltIn: (node, input) => ends[selectVersion(node, input)].module.steps === undefined,
   });
   const { restart } = createModuleStart({ extends: name, own }, branches);
   // Every member begins old, so the new variant's `init` never runs.
@@ -131,6 +131,10 @@ function listSharedInvariants({ old, new: next }: Record<Version, End>) {
 }
 
 type Form = "checked" | "unchecked" | "base";
+
+/** Returns the version that takes a step. */
+const selectVersion = (node: NodeState, input: InputWithoutTimeoutDraws): Version =>
+  input.kind === "restart" && input.upgrades ? "new" : versionOf(node);
 
 function joinSteps(ends: Record<Version, End>, form: Form): Step {
   const kept = intersection(ends.old.module.durable ?? [], ends.new.module.durable ?? []);

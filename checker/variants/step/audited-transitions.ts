@@ -31,7 +31,12 @@ import type {
   BranchOptions,
 } from "#model/cluster/variants/variant-modules.ts";
 import { createNumbering, memoizeByObject } from "#model/memoize.ts";
-import type { ConcreteTimeoutStepFunction, StepFunctionCall } from "#model/raft/inputs.ts";
+import type {
+  ConcreteTimeoutStepFunction,
+  InputWithoutTimeoutDraws,
+  StepFunctionCall,
+} from "#model/raft/inputs.ts";
+import type { NodeState } from "#model/raft/node.ts";
 import { auditTermNormalization, type AuditedModule } from "./normalization-audit.ts";
 import { isRaftEventFormattable } from "./result-schema.ts";
 
@@ -62,8 +67,8 @@ function admitCache(emptyCache: () => void): void {
 interface AuditedSteps extends AuditedModule {
   /** A faster form of `step`, whose results may be malformed. */
   readonly unvalidated?: ConcreteTimeoutStepFunction;
-  /** Whether all of its steps are built-in ones, as in the rollout of one release over another. */
-  readonly needsNoAudit?: boolean;
+  /** Tests whether a step needs no audit, like that of a member which runs a release in a rollout. */
+  readonly isBuiltIn?: (node: NodeState, input: InputWithoutTimeoutDraws) => boolean;
 }
 
 /**
@@ -111,7 +116,7 @@ export function createCheckedVariantTransitions(
       }
       const groups = groupStepResultsIgnoringTimeout(calls);
       runWithoutCoverage(() => {
-        if (module.needsNoAudit) return;
+        if (module.isBuiltIn?.(node, input)) return;
         // Derive the seed from the transition, so that the audit does not depend on the search order.
         const seed = hash("sha256", transition, "buffer").readUInt32BE();
         for (const group of groups) audit(group[seed % group.length]!, options, seed >>> 8);
