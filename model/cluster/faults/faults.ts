@@ -16,6 +16,7 @@ import { isRollingRestart, versionOf } from "#model/cluster/variants/upgrades.ts
 import { mayUpgrade } from "#model/cluster/variants/variant-modules.ts";
 import { countImmediateRestartTicks } from "#model/raft/restart.ts";
 import { listRestartStates } from "./power-loss.ts";
+import { mayBeInHealthyCluster } from "./rolling-restart.ts";
 
 const { fault, flap } = edgeLabelFlags;
 
@@ -52,7 +53,8 @@ export function listWaysBack(member: Member, context: TransitionContext): Enable
 /** Tests whether the scenario lets a fault strike this member in its present state, budgets aside. */
 function mayFail(member: Member, { isTarget, scenario }: TransitionContext): boolean {
   if (!isTarget(member)) return false;
-  if (isRollingRestart(scenario)) return versionOf(member.node) === "old";
+  if (isRollingRestart(scenario))
+    return versionOf(member.node) === "old" && mayBeInHealthyCluster(member);
   if (scenario.sparesLeaders !== true || member.isolated) return true;
   return member.node.role !== "leader" && member.node.role !== "candidate";
 }

@@ -9,7 +9,7 @@
 import type { ClusterAction } from "#model/cluster/actions.ts";
 import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
 import { extendEffect } from "#model/cluster/member-transition.ts";
-import type { Member } from "#model/cluster/member.ts";
+import { knowsLeader, type Member } from "#model/cluster/member.ts";
 import type { Scenario } from "#model/cluster/scenarios/scenarios.ts";
 import {
   mapTransitions,
@@ -79,20 +79,26 @@ export function withRollingRestart(
 /** What the user is told to wait for. It must say what {@link isHealthy} tests. */
 export const healthyCondition = "all members have the leader's log and have just heard from it";
 
-/**
- * etcd fast-forwards its election timer after a restart. Until a heartbeat has reset that timer, stopping the
- * next member can cause an election. So it is not enough that all members run and have the leader's log.
- */
 function isHealthy(members: readonly Member[], { node: leader }: Member): boolean {
-  return members.every(({ up, pendingAdvanceTicks, node }) => {
-    const follows = up && node.lead === leader.id && node.term === leader.term;
-    if (!follows || node === leader) return follows;
-    const hasJustHeard = pendingAdvanceTicks === 0 && node.electionElapsed === 0;
-    const { log } = node;
+  return members.every((member) => {
+    const { lead, term, log } = member.node;
+    const follows = member.up && lead === leader.id && term === leader.term;
+    if (!follows || member.node === leader) return follows;
     return (
-      hasJustHeard &&
+      hasJustHeard(member) &&
       lastIndex(log) === lastIndex(leader.log) &&
       lastTerm(log) === lastTerm(leader.log)
     );
   });
 }
+
+/**
+ * etcd fast-forwards its election timer after a restart. Until a heartbeat has reset that timer, stopping the
+ * next member can cause an election. So it is not enough that all members run and have the leader's log.
+ */
+const hasJustHeard = ({ pendingAdvanceTicks, node }: Member): boolean =>
+  pendingAdvanceTicks === 0 && node.electionElapsed === 0;
+
+/** Tests what one member can tell about health. A crash is costly to compute, and is not even listed otherwise. */
+export const mayBeInHealthyCluster = (member: Member): boolean =>
+  member.node.role === "leader" || (knowsLeader(member.node) && hasJustHeard(member));
