@@ -9,7 +9,9 @@ import type { TraceMemberState } from "#traces/format/model-schema.ts";
 export type HasLog = Pick<TraceMemberState, "log">;
 
 /** Returns the entry at an index, or undefined if it is beyond the log or within its snapshot. */
-export function findEntry({ log: { base, runs } }: HasLog, index: number) {
+export function findEntry({ log }: Partial<HasLog>, index: number) {
+  if (log === undefined) return undefined;
+  const { base, runs } = log;
   if (index === base.last) return { term: base.term, change: undefined };
   const run = index < base.last ? undefined : runs.find(({ last }) => index <= last);
   return run && { term: run.term, change: run.last === index ? run.change : undefined };

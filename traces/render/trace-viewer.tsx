@@ -24,7 +24,7 @@ export function TraceView({ data, timeline, ...props }: TraceViewProps) {
   // The steps that playback has not reached yet are not drawn.
   const drawn = useMemo(() => groupTraceSteps(cutTimeline(timeline, played)), [timeline, played]);
   const violations = useMemo(
-    () => data.violations.map((each) => explainViolation(data.trace, timeline, each)),
+    () => data.violations.map((each) => explainViolation(timeline, each)),
     [timeline],
   );
   return (

@@ -10,6 +10,7 @@ import { renderDocument, renderInteractivePage } from "#traces/render/html/page.
 import { endSentence, formatCountWithNoun } from "#traces/util/format.ts";
 import { quorateVersion } from "#traces/util/version.ts";
 import type { ReportedFailure, TestReport } from "./schema.ts";
+import { recheckRun } from "./timeline/involved-members.ts";
 import { Definitions, TestViewer, type ShownFailure } from "./viewer.tsx";
 import {
   describeFailure,
@@ -63,9 +64,10 @@ function presentFailure(
   ]);
   return {
     run: {
-      ...pick(run, ["property", "setup", "start", "steps", "recovery"]),
+      ...pick(run, ["property", "reason", "setup", "start", "steps", "recovery"]),
       hello: pick(hello, ["network"]),
     },
+    involvedMembers: recheckRun(run),
     header: {
       title: verdict === "violated" ? `FAIL · ${property}` : `UNKNOWN · ${property}, not confirmed`,
       paragraphs: [upperFirst(describeFailure(run).slice(`${property}: `.length))],

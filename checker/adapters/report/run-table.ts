@@ -75,7 +75,7 @@ const writesFacet: Facet = {
 
 const listNotes = (timeline: GroupedTimeline): string[] =>
   [...getStatesAfter(timeline, timeline.steps.length - 1)].flatMap(([name, { reported }]) =>
-    reported!.note === undefined ? [] : `${name} notes: ${reported!.note}`,
+    reported!.note === undefined ? [] : `note of member ${name}: ${reported!.note}`,
   );
 
 function remarkOnLastMessages(run: ShownRun): string[] {

@@ -3,12 +3,14 @@
 import type { ComponentChild } from "preact";
 import { useMemo, useState } from "preact/hooks";
 
+import type { InvolvedMember } from "#traces/format/involved-member.ts";
 import { ExecutionView } from "#traces/render/html/execution-viewer.tsx";
 import { KeyHelp } from "#traces/render/html/key-help.tsx";
 import { escapeInvisibleCharacters, type PageHeaderData } from "#traces/render/html/page-data.ts";
 import { CommandBlock, Prose } from "#traces/render/html/page-helpers.tsx";
 import { usePlayback } from "#traces/render/html/playback.ts";
-import { buildRunTimeline, explainRun, listLastMessages } from "./timeline/from-run.ts";
+import { explainRun } from "./timeline/explain.ts";
+import { buildRunTimeline, listLastMessages } from "./timeline/from-run.ts";
 import type { ShownRun } from "./timeline/steps.ts";
 
 type LabeledTexts = Readonly<Record<string, readonly string[]>>;
@@ -21,7 +23,8 @@ export interface TestPageData {
 }
 
 export interface ShownFailure {
-  readonly run: ShownRun;
+  readonly run: ShownRun & { readonly reason: string };
+  readonly involvedMembers: readonly InvolvedMember[];
   readonly header: PageHeaderData;
   /** The command that repeats it, if its run was saved. */
   readonly command: string | undefined;
@@ -71,9 +74,9 @@ interface FailureProps extends Pick<TestPageData, "coverage"> {
 }
 
 function FailureView({ failure, coverage, chooser }: FailureProps) {
-  const { run, header, command, setup, errorOutput } = failure;
+  const { run, involvedMembers, header, command, setup, errorOutput } = failure;
   const timeline = useMemo(() => buildRunTimeline(run), [run]);
-  const violations = useMemo(() => [explainRun(run, timeline)], [run]);
+  const violations = useMemo(() => [explainRun(run, timeline, involvedMembers)], [run]);
   const playback = usePlayback(timeline, { opensAt: timeline.steps.length - 1 });
   const isAtEnd = playback.step === timeline.steps.length - 1;
   return (

@@ -37,14 +37,14 @@ export function findGaps(running: ReadonlyMap<number, LogState>): LogGap[] {
   });
 }
 
-/** Returns a verb phrase, such as "still lacks entry 11 of the leader, 1". */
+/** Returns a verb phrase, such as "still lacks entry 11 from the leader, member 1". */
 export function describeGap({ leader, lacks, index }: LogGap, isPlural = false): string {
   if (lacks === "entry")
-    return `still ${isPlural ? "lack" : "lacks"} entry ${index} of the leader, ${leader}`;
-  return `still ${isPlural ? "do" : "does"} not know that the leader, ${leader}, has committed entry ${index}`;
+    return `still ${isPlural ? "lack" : "lacks"} entry ${index} from the leader, member ${leader}`;
+  return `still ${isPlural ? "do" : "does"} not know that the leader, member ${leader}, has committed entry ${index}`;
 }
 
-/** Returns a clause for each different gap, such as "members 2 and 3 still lack entry 11 of the leader, 1". */
+/** Returns a clause for each different gap, such as "members 2 and 3 still lack entry 11 from …". */
 export function describeGaps(gaps: readonly LogGap[]): string[] {
   return Array.from(Map.groupBy(gaps, (gap) => describeGap(gap)).values(), (same) => {
     const names = formatList(same.map(({ member }) => String(member)));

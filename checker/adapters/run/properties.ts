@@ -1,5 +1,7 @@
 /** The properties that a run of an adapter checks. One that means the same as one of the model has its name. */
 
+import type { InvolvedMember } from "#traces/format/involved-member.ts";
+
 /**
  * The optional fields of an answer without which each property cannot be checked. A screen lists failures in
  * this order, which begins with what a client would notice.
@@ -74,4 +76,9 @@ export const formatKey = (property: PropertyName, letters: string, place = ""): 
   `${property} ${letters} at ${place}`;
 
 /** Reports a violation. It returns only if the user has left the property out. */
-export type Fail = (property: PropertyName, reason: string, variety?: string) => void;
+export type Fail = (
+  property: PropertyName,
+  reason: string,
+  variety?: string,
+  involved?: readonly InvolvedMember[],
+) => void;

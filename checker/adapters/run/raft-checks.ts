@@ -5,6 +5,7 @@
 
 import { memoize } from "es-toolkit";
 
+import { asCommitter } from "#checker/core/properties/conflicts.ts";
 import { History } from "#checker/core/properties/history.ts";
 import {
   formatInvariantFailure,
@@ -35,6 +36,8 @@ export class RaftChecks {
   /** The last entry that any member is known to have committed. */
   lastCommitted: { readonly index: number; readonly term: number } | null = null;
 
+  /** The first member that has committed that entry, as it was then. */
+  #committer: ObservableMemberState | undefined;
   readonly #histories = new Map<NamedInvariant, History>();
   /** Each member when it last reported its log. */
   readonly #observed: (ObservableMemberState | undefined)[] = [];
@@ -83,6 +86,8 @@ export class RaftChecks {
     this.fail(
       "CommittedOnMajority",
       `entry ${index} of term ${term} is committed, but only ${voters.length - lacking} of ${voters.length} voters have it, and the adapter's "limits" lack "own-quorums"`,
+      "",
+      [asCommitter(this.#committer!, index)],
     );
   }
 
@@ -118,8 +123,9 @@ export class RaftChecks {
     this.#extend(leaderCompletenessInvariant, last, member);
 
     const term = reportedTermAt(log, commit);
-    if (term !== undefined && commit > (this.lastCommitted?.index ?? 0))
-      this.lastCommitted = { index: commit, term };
+    if (term === undefined || commit <= (this.lastCommitted?.index ?? 0)) return;
+    this.lastCommitted = { index: commit, term };
+    this.#committer = member;
   }
 
   #extend(
@@ -142,7 +148,9 @@ export class RaftChecks {
   }
 
   #report({ name }: NamedInvariant, failure: InvariantFailure | string | null): void {
-    if (failure !== null) this.fail(name, formatInvariantFailure(failure));
+    if (failure === null) return;
+    const involved = typeof failure === "string" ? [] : failure.involvedMembers;
+    this.fail(name, formatInvariantFailure(failure), "", involved);
   }
 }
 

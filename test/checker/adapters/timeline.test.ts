@@ -5,7 +5,8 @@ import { expect, test } from "vitest";
 
 import type { SavedRun } from "#checker/adapters/failures/saved-run.ts";
 import { findEventNumber, formatRunTable } from "#checker/adapters/report/run-table.ts";
-import { buildRunTimeline, explainRun } from "#checker/adapters/report/timeline/from-run.ts";
+import { buildRunTimeline } from "#checker/adapters/report/timeline/from-run.ts";
+import { listMarkedMembers, nameStep } from "#traces/render/timeline.ts";
 import { elect, ScriptedRun, scriptFullWindow } from "./scripted-run.ts";
 
 const listEvents = (run: SavedRun) =>
@@ -23,8 +24,8 @@ test("a stuck cluster shows each lost message, its later commit, and what is mis
     "   #                                                      1       2       3
           start                                               F 1     F 1     F 1
                                                               |       |       |
-       1  1 times out, and wins term 2 with 3; its Vote to 2  L 2     .       F 2
-            is lost
+       1  member 1 times out, and wins term 2 with member 3;  L 2     .       F 2
+            its Vote to 2 is lost
        2  clients write 1 to 8 at 1                           |(2x8)  .       .
        3  2 gets 8 Append from 1; its 8 Stored to 1 are lost  .       F 2     .
                                                                       |(2x8)
@@ -32,9 +33,10 @@ test("a stuck cluster shows each lost message, its later commit, and what is mis
        5  3 gets Append from 1                                .       .       |(2x9)
           faults stop
        6  1 gets Alive from 3, and commits up to 9            (2x9)|  .       .
-          9,000 steps later, member 2 still lacks entry 9 of
-            the leader, 1; member 3 still does not know that
-            the leader, 1, has committed entry 1
+          9,000 steps later, member 2 still lacks entry 9
+            from the leader, member 1; member 3 still does
+            not know that the leader, member 1, has
+            committed entry 1
           end                                                 L 2     F 2     F 2
                                                               (2x9)|  |(2x8)  |(2x9)
           In the last election timeout:
@@ -45,7 +47,7 @@ test("a stuck cluster shows each lost message, its later commit, and what is mis
   `);
 });
 
-test("the page of a stuck cluster folds its heartbeats, and marks the missing entry", () => {
+test("the page of a stuck cluster folds what repeats, and its ending has no number and blames nobody", () => {
   const run = scriptFullWindow();
   const timeline = buildRunTimeline(run);
   const covered = timeline.ranges.flatMap(({ firstStep, lastStep }) =>
@@ -54,7 +56,8 @@ test("the page of a stuck cluster folds its heartbeats, and marks the missing en
   expect(covered).toStrictEqual(range(timeline.steps.length));
   expect(timeline.ranges.length).toBeLessThan(12);
   expect(listFates(run).filter((fate) => fate.startsWith("Stored 1 lost"))).toHaveLength(8);
-  expect(explainRun(run, timeline).involvedMembers[0]).toMatchObject({ member: "2", indexes: [9] });
+  expect(nameStep(timeline.steps.at(-1)!)).toBe("end");
+  expect(listMarkedMembers(timeline.steps.at(-1)!)).toStrictEqual(["1", "2", "3"]);
 });
 
 test("a step has one number in the table and on the page", () => {
@@ -103,9 +106,9 @@ test("a stream loses a message only when its connection breaks, and delays the o
     "Vote 1 inFlight null",
   ]);
   expect(listEvents(run.finish())).toStrictEqual([
-    "1 times out; its Vote to 3 is delayed",
+    "member 1 times out; its Vote to 3 is delayed",
     "the connection between 2 and 1 breaks; 1's Vote to 2 is lost",
-    "3 times out",
+    "member 3 times out",
   ]);
 });
 
@@ -116,10 +119,10 @@ test("a message that arrives is told apart from a delayed one of its type", () =
   run.take("timeout", 3, { sends: ["Vote 2"] });
   run.deliver(older, 2);
   expect(listEvents(run.finish())).toStrictEqual([
-    "1 times out; its Vote (1 of 2) to 2 is delayed",
+    "member 1 times out; its Vote (1 of 2) to 2 is delayed",
     "2 gets Vote from 1",
-    "3 times out",
-    "3 times out; its Vote to 2 is delayed",
+    "member 3 times out",
+    "member 3 times out; its Vote to 2 is delayed",
     "2 gets Vote from 3 (older, from event 3)",
   ]);
 });
@@ -187,6 +190,23 @@ test("a long table leaves out its middle", () => {
   for (const i of range(200)) run.take("timeout", 1, { sends: [`Request${i} 2`] });
   const table = formatRunTable(run.finish());
   expect(table.join("\n")).toMatch(/ 30 .*\n +\(140 events left out.*\n 171 /);
+});
+
+test("a long table keeps an election, and the row after a gap shows what has changed within it", () => {
+  const run = new ScriptedRun();
+  for (const i of range(90)) {
+    if (i === 40) elect(run);
+    run.take("timeout", 2, { sends: [`Request${i} 3`], ...(i === 50 && { term: 7 }) });
+  }
+  expect(formatRunTable(run.finish()).join("\n")).toMatch(
+    /\(10 events left out.*\n +41 .* wins term 2 .* L 2 +\. +F 2\n[^(]*\(20 events left out.*\n +62 .* \. +F 7 +\.\n/,
+  );
+});
+
+test("a note names its member", () => {
+  const run = new ScriptedRun();
+  run.take("restart", 2, { note: "3 entries" });
+  expect(formatRunTable(run.finish()).join("\n")).toContain("note of member 2: 3 entries");
 });
 
 test("a run that fails at its start has a table", () => {

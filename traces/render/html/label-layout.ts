@@ -1,5 +1,7 @@
 /** Places the text labels of the sequence diagram without overlap. All lengths are in pixels. */
 
+import { compact } from "es-toolkit";
+
 interface Point {
   readonly x: number;
   readonly y: number;
@@ -13,6 +15,8 @@ export interface BoundingBox extends Point {
 
 export interface DiagramLabel {
   readonly text: string;
+  /** Takes the place of a text for which there is no room. */
+  readonly shortText?: string | undefined;
   /** The space-separated CSS classes of the label. */
   readonly className: string;
   /** The possible positions of the label's center, in order of preference. */
@@ -25,6 +29,8 @@ export interface DiagramLabel {
  */
 const characterWidth = 6.2;
 const lineHeight = 14;
+
+export const measureLabel = (text: string): number => text.length * characterWidth + 3;
 
 /**
  * Places each label at its first candidate position that is within the diagram's width and overlaps
@@ -42,11 +48,19 @@ export function placeLabelsWithoutOverlap(
     !occupied.some((other) => overlaps(box, other));
   const placed: (DiagramLabel & Point)[] = [];
   for (const label of labels) {
-    const size = { width: label.text.length * characterWidth + 3, height: lineHeight };
-    const box = label.candidates.map((center) => ({ ...center, ...size })).find(isFree);
+    const box = compact([label.text, label.shortText])
+      .flatMap((text) =>
+        label.candidates.map((center) => ({
+          ...center,
+          text,
+          width: measureLabel(text),
+          height: lineHeight,
+        })),
+      )
+      .find(isFree);
     if (box === undefined) continue;
     occupied.push(box);
-    placed.push({ ...label, x: box.x, y: box.y });
+    placed.push({ ...label, text: box.text, x: box.x, y: box.y });
   }
   return placed;
 }

@@ -1,20 +1,21 @@
 /** Says why a step is a violation, and shows the members' views of the membership. */
 
-import { intersection } from "es-toolkit";
+import { intersection, upperFirst } from "es-toolkit";
 
 import { formatList } from "#traces/util/format.ts";
 import { computeMembership } from "#traces/render/member-state.ts";
-import type {
-  DatedInvolvedMember,
-  ExplainedViolation,
-  MemberStatesByName,
+import {
+  nameStep,
+  type DatedInvolvedMember,
+  type ExplainedViolation,
+  type MemberStatesByName,
 } from "#traces/render/timeline.ts";
-import { formatVoters } from "#traces/render/values.ts";
+import { formatVoters, labelMember } from "#traces/render/values.ts";
 import { EventIcon } from "./icons.tsx";
 import { Prose, formatStepUrlHash } from "./page-helpers.tsx";
 
 /** Lists the members involved in a violation, each with its step. A leader comes with its votes. */
-export function ViolationPanel({ property, involvedMembers }: ExplainedViolation) {
+export function ViolationPanel({ property, involvedMembers, conclusion }: ExplainedViolation) {
   const [first = [], second = []] = involvedMembers.map(({ election }) => election?.voters);
   const shared = intersection(first, second);
   return (
@@ -25,39 +26,46 @@ export function ViolationPanel({ property, involvedMembers }: ExplainedViolation
       <dl class="definitions">
         {involvedMembers.map((involved) => (
           <>
-            <dt>
-              {involved.step ? (
-                <a
-                  href={formatStepUrlHash(involved.step.index)}
-                >{`Step ${involved.step.index + 1}`}</a>
-              ) : (
-                "Earlier"
-              )}
-            </dt>
+            <StepLink step={involved.step} />
             <dd>
-              <Prose text={`${involved.member} ${involved.text}.`} />
+              <Prose text={`${labelMember(involved.member)} ${involved.text}.`} />
               <Votes {...involved} shared={shared} />
             </dd>
           </>
         ))}
+        {conclusion && [
+          <StepLink step={conclusion.step} />,
+          <dd>
+            <Prose text={conclusion.text} />
+          </dd>,
+        ]}
       </dl>
     </section>
   );
 }
 
+const StepLink = ({ step }: Pick<DatedInvolvedMember, "step">) => (
+  <dt>
+    {step ? <a href={formatStepUrlHash(step.index)}>{upperFirst(nameStep(step))}</a> : "Earlier"}
+  </dt>
+);
+
 /** `shared` are the members that voted for both of two leaders. */
 function Votes({
   election,
   step,
+  state,
   shared,
 }: DatedInvolvedMember & { readonly shared: readonly string[] }) {
   if (election === undefined) return null;
   const { voters, among } = election;
-  // An initial state has lost the votes of the members that have left the term.
-  if (voters.length === 0 && step === undefined) return null;
+  // An initial state has lost the votes of the members that have left the term. Real code shows only
+  // those that its members have recorded.
+  const knowsAll = step !== undefined && state.reported === undefined;
+  if (voters.length === 0 && !knowsAll) return null;
   return (
     <div class="votes">
-      {voters.length === 0 ? "No other member voted for it" : step ? "Votes:" : "Known votes:"}
+      {voters.length === 0 ? "No other member voted for it" : knowsAll ? "Votes:" : "Known votes:"}
       {voters.map((name) => (
         <span key={name} class={shared.includes(name) ? "vote twice" : "vote"}>
           <Prose text={shared.includes(name) ? `${name}, for both` : name} />

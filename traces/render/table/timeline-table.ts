@@ -1,11 +1,19 @@
 /** Formats the numbered events of a timeline as a table, between its first and its last states. */
 
-import { getStatesAfter, type GroupedTimeline } from "#traces/render/timeline.ts";
+import { takeRight } from "es-toolkit";
+
+import {
+  findEvent,
+  getStatesAfter,
+  type GroupedTimeline,
+  type StepRangeSummary,
+} from "#traces/render/timeline.ts";
 import { formatCountWithNoun } from "#traces/util/format.ts";
 import { createRemark, layOutLegend, layOutTable, type Facet, type TableRow } from "./layout.ts";
 
 /** A run that could not be shrunk has hundreds of events. */
 const maxRowsAtEachEnd = 30;
+const maxElectionsInBetween = 5;
 
 /**
  * @param remarks - Rows without cells, which follow the last states.
@@ -26,7 +34,7 @@ export function formatTimelineTable(
   });
   const rows = [
     createStatesRow("start", -1),
-    ...abridge(listRangeRows(timeline)),
+    ...listRangeRows(timeline),
     createStatesRow("end", timeline.steps.length - 1),
     ...remarks.map((text) => createRemark(text)),
   ];
@@ -38,16 +46,31 @@ export function formatTimelineTable(
   ];
 }
 
-/** Routine ranges get no row, so each event shows what has changed since the event before it. */
+/** Each event shows what has changed since the row before it, also in the ranges that get no row. */
 function listRangeRows(timeline: GroupedTimeline): TableRow[] {
   const { ranges, markers = [], eventNumbers } = timeline;
+  const omitted = selectOmittedEvents(timeline);
   const rows: TableRow[] = [];
   let before = timeline.initial;
-  for (const { kind, firstStep, lastStep, description: text } of ranges) {
-    const ownMarkers = markers.filter(({ step }) => step === firstStep);
-    rows.push(...ownMarkers.map((marker) => createRemark(marker.text)));
-    if (kind === "routine") continue;
+  let gap = 0;
+  function endGap(): void {
+    if (gap > 0)
+      rows.push(
+        createRemark(`(${formatCountWithNoun(gap, "event")} left out, which the page has)`),
+      );
+    gap = 0;
+  }
 
+  for (const range of ranges) {
+    const { kind, firstStep, lastStep, description: text } = range;
+    for (const marker of markers.filter(({ step }) => step === firstStep)) {
+      endGap();
+      rows.push(createRemark(marker.text));
+    }
+    if (omitted.has(range)) gap += 1;
+    if (omitted.has(range) || kind === "routine") continue;
+
+    endGap();
     const after = getStatesAfter(timeline, lastStep);
     const label = String(eventNumbers?.get(firstStep) ?? "");
     rows.push({ kind: "event", label, text, timeMs: null, before, after });
@@ -56,14 +79,14 @@ function listRangeRows(timeline: GroupedTimeline): TableRow[] {
   return rows;
 }
 
-/** Leaves out the middle of a long table, apart from its markers. */
-function abridge(rows: readonly TableRow[]): readonly TableRow[] {
-  const middle = rows.slice(maxRowsAtEachEnd, -maxRowsAtEachEnd);
-  const markers = middle.filter(({ kind }) => kind === "remark");
-  const omitted = middle.length - markers.length;
-  if (omitted <= 1) return rows;
-  const remark = createRemark(
-    `(${formatCountWithNoun(omitted, "event")} left out, which the page has)`,
+/** Selects the middle of a long table, apart from its latest elections. */
+function selectOmittedEvents({ ranges, steps }: GroupedTimeline): ReadonlySet<StepRangeSummary> {
+  const middle = ranges
+    .filter(({ kind }) => kind === "event")
+    .slice(maxRowsAtEachEnd, -maxRowsAtEachEnd);
+  const elections = middle.filter(({ firstStep, lastStep }) =>
+    steps.slice(firstStep, lastStep + 1).some(({ events }) => findEvent(events, "elected")),
   );
-  return [...rows.slice(0, maxRowsAtEachEnd), remark, ...markers, ...rows.slice(-maxRowsAtEachEnd)];
+  const omitted = new Set(middle).difference(new Set(takeRight(elections, maxElectionsInBetween)));
+  return omitted.size > 1 ? omitted : new Set();
 }

@@ -1,7 +1,7 @@
 /**
  * Groups the steps of a run into numbered events, each of which is a row of the table and of the page:
  *
- *     1  3 times out, and wins term 2 with 1       an election of six steps
+ *     1  member 3 times out, and wins term 2 …     an election of six steps
  *     2  clients write 1 to 9 at 3                 nine steps that are alike
  *     3  3 sends Heartbeat
  *     4  2 gets Heartbeat from 3

@@ -7,10 +7,8 @@
 import { compact, range, uniq } from "es-toolkit";
 
 import type { SavedRecovery } from "#checker/adapters/failures/saved-run.ts";
-import { describeGap, describeGaps, findGaps } from "#checker/adapters/run/gaps.ts";
+import { describeGaps, findGaps } from "#checker/adapters/run/gaps.ts";
 import {
-  getStatesAfter,
-  type ExplainedViolation,
   type GroupedTimeline,
   type MemberStatesByName,
   type SequenceDiagramMessage,
@@ -116,7 +114,7 @@ function convertSteps(
         member: String(member),
         tick: Math.max(0, ...clocks.values()),
         timeMs: null,
-        events: listEvents(step),
+        events: listEvents(step, placed),
         description: describeStep(step),
         lines: [],
         before: steps.at(-1)?.after ?? initial,
@@ -131,19 +129,30 @@ function convertSteps(
 }
 
 /** Lists the events that have an icon. */
-function listEvents(step: PlacedStep): TimelineEvent[] {
+function listEvents(step: PlacedStep, all: readonly PlacedStep[]): TimelineEvent[] {
   const [before, after] = [stateBefore(step), stateAfter(step)];
   const [member, term] = [String(step.member), after.term ?? 0];
   if (step.op === "restart") return [{ kind: "restarted", member, advance: 0 }];
   return compact<TimelineEvent | false | undefined>([
     step.op === "stall" && { kind: "stallDisk", member },
     step.op === "disconnect" && { kind: "cut", member, to: String(step.arg) },
-    isElected(before, after) && { kind: "elected", member, term, voters: null },
+    isElected(before, after) && { kind: "elected", member, term, voters: listVoters(step, all) },
     before.leader &&
       !after.leader && { kind: "deposed", member, term: before.term ?? 0, newTerm: term, by: null },
     after.candidate &&
       after.term !== before.term && { kind: "campaign", member, term, by: "timeout" },
   ]);
+}
+
+/** Lists the members from which a new leader has heard since they recorded their vote for it. */
+function listVoters(election: PlacedStep, all: readonly PlacedStep[]): string[] {
+  const { term } = stateAfter(election);
+  const voters = all.slice(0, election.index + 1).flatMap(({ delivered }) => {
+    if (delivered?.to !== election.member || delivered.from === delivered.to) return [];
+    const sender = delivered.states.get(delivered.from)!;
+    return sender.term === term && sender.vote === election.member ? String(delivered.from) : [];
+  });
+  return uniq(voters);
 }
 
 /** A message that arrives several times has an arrow for each. */
@@ -155,8 +164,7 @@ function listArrows(message: SentMessage, steps: readonly PlacedStep[]): Sequenc
     from: String(message.from),
     to: String(message.to),
     type,
-    // The sentence names a lost message, and a label would hide its cross.
-    label: loss === undefined ? type.replace(/^Msg(?=[A-Z])/, "") : "",
+    label: type.replace(/^Msg(?=[A-Z])/, ""),
     details: compact([note]),
     // The message may carry another term than its sender's, which therefore only gives the color.
     term: states.get(message.from)!.term ?? 0,
@@ -183,9 +191,12 @@ function createEnding(
       : `${formatWithThousandsSeparators(omittedSteps)} steps later`;
   const lacks = describeGaps(gaps).join("; ");
   const last = steps.at(-1);
+  const ends = uniq(gaps.flatMap(({ leader, member }) => [String(leader), String(member)]));
+  const endingOf = ends.length > 0 ? ends.toSorted() : [...after.keys()];
   return {
     index: steps.length,
-    member: gaps[0] ? String(gaps[0].member) : (last?.member ?? "1"),
+    member: endingOf[0]!,
+    endingOf,
     tick: last?.tick ?? 0,
     timeMs: null,
     events: [],
@@ -200,28 +211,12 @@ function createEnding(
   };
 }
 
-function listGaps({ finalStates, down }: SavedRecovery) {
+export function listGaps({ finalStates, down }: SavedRecovery) {
   const states = finalStates.map(({ leader, term, first = 1, log, commit, voters }, i) => {
     const state = { isLeader: leader, term, log: log && { first, terms: log }, commit, voters };
     return [i + 1, state] as const;
   });
   return findGaps(new Map(states.filter(([id]) => !down.includes(id))));
-}
-
-/** Marks the entries that a stuck cluster does not pass on. Other failures are explained by the states. */
-export function explainRun(
-  { property, recovery }: ShownRun,
-  timeline: GroupedTimeline,
-): ExplainedViolation {
-  const step = timeline.steps.length - 1;
-  const involvedMembers = (recovery ? listGaps(recovery) : []).map((gap) => ({
-    member: String(gap.member),
-    step: timeline.steps[step],
-    state: getStatesAfter(timeline, step).get(String(gap.member))!,
-    text: describeGap(gap),
-    indexes: [gap.index],
-  }));
-  return { property, step, involvedMembers, markMeaning: "not passed on" };
 }
 
 /** Says what a stuck cluster does instead of recovering, as in "1 sends 7 Append to 2 (term 4)". */

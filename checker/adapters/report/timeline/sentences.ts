@@ -1,7 +1,7 @@
 /**
  * Puts the steps of a run into sentences. Each tells an action, its effects, and the messages that it loses:
  *
- *     3 times out, and wins term 2 with 1; its Vote to 2 is lost
+ *     member 3 times out, and wins term 2 with member 1; its Vote to 2 is lost
  *     2 gets 8 Append from 3; its 8 Stored to 3 are lost
  */
 
@@ -60,8 +60,9 @@ export function describeElection(steps: Steps): string {
   const voters = uniq(answers.flatMap(({ message }) => message?.from ?? [])).sort();
   const { term } = stateAfter(last);
   const prize = term === undefined ? "the election" : `term ${term}`;
-  const help = voters.length === 0 ? "alone" : `with ${formatList(voters.map(String))}`;
-  return `${last.member} times out, and wins ${prize} ${help}${describeFates(steps)}`;
+  const noun = voters.length === 1 ? "member" : "members";
+  const help = voters.length === 0 ? "alone" : `with ${noun} ${formatList(voters.map(String))}`;
+  return `${tellTimeout(last)}, and wins ${prize} ${help}${describeFates(steps)}`;
 }
 
 /** Counts what happens in steps that change nothing, as in "3 ticks pass; 6 Heartbeat arrive". */
@@ -74,14 +75,15 @@ export function describeRoutineSteps(steps: Steps): string {
   const losses = sumBy(steps, ({ lost }) => lost.length);
   return compact([
     elapsed > 0 && `${formatCountWithNoun(elapsed, "tick")} ${elapsed === 1 ? "passes" : "pass"}`,
-    arrivals.length > 0 && `${formatList(counts)} ${arrivals.length === 1 ? "arrives" : "arrive"}`,
+    arrivals.length > 0 &&
+      `${formatList(counts)} ${arrivals.length === 1 ? "arrives" : "arrive"}, and no state changes`,
     losses > 0 && `${formatCountWithNoun(losses, "message")} ${losses === 1 ? "is" : "are"} lost`,
   ]).join("; ");
 }
 
 function joinClauses({ member }: PlacedStep, action: string, effects: readonly string[]): string {
   if (effects.length === 0) return action;
-  if (action.startsWith(`${member} `))
+  if (action.startsWith(`${member} `) || action.startsWith(`member ${member} `))
     return `${[action, ...effects.slice(0, -1)].join(", ")}, and ${effects.at(-1)}`;
   if (action.endsWith(` at ${member}`)) return `${action}, which ${formatList(effects)}`;
   return `${action}, and ${member} ${formatList(effects)}`;
@@ -151,13 +153,16 @@ export const isTimer = ({ op }: PlacedStep): boolean => op === "timeout" || op =
 
 const isLeadersTimer = (step: PlacedStep): boolean => isTimer(step) && stateBefore(step).leader;
 
+/** A bare "3 times out" would read as a count. */
+const tellTimeout = ({ member }: PlacedStep): string => `member ${member} times out`;
+
 function describeTimer(steps: Steps, times: string): string {
   const step = steps[0]!;
   const { op, member, sent } = step;
   if (isLeadersTimer(step) && sent.length > 0)
     return `${member} sends ${formatList(listTypes(sent))}${times}`;
   if (isLeadersTimer(step) && op === "timeout") return `${member} waits`;
-  if (sent.length > 0 || op === "timeout") return `${member} times out${times}`;
+  if (sent.length > 0 || op === "timeout") return tellTimeout(step) + times;
   return `${member} waits for ${formatCountWithNoun(
     sumBy(steps, ({ arg }) => arg),
     "tick",
