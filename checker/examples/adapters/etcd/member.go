@@ -89,7 +89,7 @@ func (m *member) tick() {
 	m.node.Tick()
 	m.proposeChanges(pb.ConfChangeTransitionJointImplicit)
 	// Without StepDownOnRemoval, a removed leader goes on leading until its server does something.
-	if members := m.state.members; !slices.Contains(members.Voters, m.host.ID) && !members.GetAutoLeave() && m.leads() {
+	if members := m.state.members; !slices.Contains(members.Voters, m.host.ID) && !slices.Contains(members.VotersOutgoing, m.host.ID) && m.leads() {
 		m.node.TransferLeader(Pick(members.Voters...))
 	}
 }
