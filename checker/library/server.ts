@@ -5,7 +5,9 @@ import { awaitsDisk, listRestartStates, stallDisk } from "#model/cluster/faults/
 import { listArbitraryChanges } from "#model/cluster/requests/membership-changes.ts";
 import { listOwnInputs } from "#model/cluster/requests/own-inputs.ts";
 import { listSnapshotStatusMessages } from "#model/cluster/requests/snapshot-reports.ts";
+import { modelsMembership } from "#model/cluster/variants/borrowed-rules.ts";
 import { listUnsupported, type OptionalFeature } from "#model/cluster/variants/unsupported.ts";
+import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import { findModule } from "#model/cluster/variants/variant-modules.ts";
 import { mayLoseWrites, withoutDisk } from "#model/raft/disk.ts";
 import type { NodeId } from "#model/raft/ids.ts";
@@ -24,6 +26,8 @@ export interface MemberDeclarations {
   readonly hasTiming: boolean;
   /** Whether a power loss can undo its writes. */
   readonly losesWrites: boolean;
+  /** Whether the model has its rules for changes of membership, as it has from etcd 3.4 on. */
+  readonly hasMembership: boolean;
   /** The module's own inputs, with each peer and value. Any of them may come at any time. */
   readonly inputs: readonly StepInput[];
   /** Those of them by which this member learns that their `peer` is down. */
@@ -49,13 +53,18 @@ export interface MemberServer {
   readonly listSnapshotReports: (node: VariantNode) => Message[];
 }
 
-export function readDeclarations(id: NodeId, rules: RaftRules): MemberDeclarations {
+export function readDeclarations(
+  variant: RaftVariant,
+  id: NodeId,
+  rules: RaftRules,
+): MemberDeclarations {
   const module = findModule(rules);
   return {
     unsupported: listUnsupported(rules),
     hasOwnQuorums: module?.quorum !== undefined,
     hasTiming: module?.timing !== undefined,
     losesWrites: mayLoseWrites(rules),
+    hasMembership: modelsMembership(variant),
     inputs: listOwnInputs(rules, id).map(toStepInput),
     notices: listOwnInputs(rules, id, "notices").map(toStepInput),
   };

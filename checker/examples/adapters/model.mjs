@@ -21,7 +21,7 @@ export class Host {
   constructor(variant) {
     this.variant = variant;
     this.declarations = this.createMembers(["a", "b", "c"])[0].declarations;
-    this.hasMembership = !this.declarations.unsupported.includes("membership");
+    this.hasMembership = this.declarations.hasMembership;
   }
 
   respond(command) {

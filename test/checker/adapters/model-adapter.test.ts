@@ -41,6 +41,16 @@ slowTest("etcd-3.6 passes behind the protocol, with every kind of request", asyn
   expect(Math.min(...Object.values(statistics.exercised))).toBeGreaterThan(0);
 });
 
+slowTest("a release before 3.4 is searched without changes of membership", async (context) => {
+  const { failures, hello, statistics } = await searchModel("etcd-3.1.4", {
+    seed: getTestSeed(context),
+    steps: 3000,
+  });
+  expect(failures).toStrictEqual([]);
+  expect(hello!.ops).not.toContain("add");
+  expect(statistics.exercised.writes).toBeGreaterThan(0);
+});
+
 slowTest("a clean run names the recovery that the adapter has excused", async () => {
   const adapter = [process.execPath, join(repositoryRoot, "checker/examples/adapters/model.mjs")];
   const options = "--json --quiet --no-out --jobs 1 --steps 1000".split(" ");
