@@ -59,7 +59,7 @@ export function analyzeLogs(history: LogHistory, options: AnalysisOptions = {}):
   // An outage is the absence of lines that name a leader, and a filter may have removed just those.
   const isFiltered = hasHolesEverywhere(history);
   const apparent = isFiltered ? [] : joinAcrossHoles(findOutages(logs), logs);
-  const parts = new Map(apparent.map((each) => [each, keepCertainPart(each, logs)]));
+  const parts = new Map(apparent.map((each) => [each, keepCertainPart(each, apparent, logs)]));
   const [withheld, kept] = partition(apparent, (each) => parts.get(each) === null);
   const outages = kept.map((each) => parts.get(each)!);
 

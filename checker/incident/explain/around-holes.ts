@@ -10,7 +10,7 @@
  * nothing is left of it, unless the leader itself has logged that it lost its office.
  */
 
-import { toClusterOutage } from "./cluster-outages.ts";
+import { isVacancy, toClusterOutage } from "./cluster-outages.ts";
 import { isKind, lacksLeader, leaderOf, sliceByTime } from "./facts.ts";
 import type { Hole } from "./holes.ts";
 import type { Logs } from "./logs.ts";
@@ -47,9 +47,19 @@ function mayContinue(outage: Outage, { last }: Outage, { holes, listFacts }: Log
 }
 
 /** Returns the outage itself if no hole is near it, else its part before the hole, or null if none is certain. */
-export function keepCertainPart(outage: ExplainedOutage, logs: Logs): ExplainedOutage | null {
+export function keepCertainPart(
+  outage: ExplainedOutage,
+  all: readonly Outage[],
+  logs: Logs,
+): ExplainedOutage | null {
   const hole = findNearbyHole(outage, logs);
   if (hole === undefined) return outage;
+  // A member's outage is told beside the cluster's only because it goes on, which is now in doubt.
+  if (
+    !outage.isClusterWide &&
+    all.some((each) => each.isClusterWide && each.facts.includes(outage.trigger))
+  )
+    return null;
 
   const { first, trigger, formerLeader, facts, members, timeoutMs } = outage;
   const signs = facts.filter((fact) => members.includes(fact.member) && lacksLeader(fact));
@@ -62,8 +72,14 @@ export function keepCertainPart(outage: ExplainedOutage, logs: Logs): ExplainedO
   const part = outage.isClusterWide
     ? toClusterOutage(span, logs)
     : { ...outage, ...span, facts: listFactsIn(span, logs) };
-  if (part.members.length === 0) return null;
-  return explainOutage({ ...part, isOngoing: false, lastBeyondHole: outage.last }, logs);
+  // The part must not pass for the trouble of a single member.
+  const { isClusterWide } = outage;
+  const keepsScope = part.isClusterWide === isClusterWide || isVacancy(outage, logs);
+  if (part.members.length === 0 || !keepsScope) return null;
+  return explainOutage(
+    { ...part, isClusterWide, isOngoing: false, lastBeyondHole: outage.last },
+    logs,
+  );
 }
 
 function findNearbyHole(outage: Outage, logs: Logs): Hole | undefined {

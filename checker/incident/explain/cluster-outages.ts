@@ -202,17 +202,19 @@ export function toClusterOutage(span: Span, logs: Logs): Outage {
   const facts = listFactsIn(span, logs);
   const endedTerm = findEndedTerm(span, logs);
   const members = listWitnesses(span, facts, endedTerm, logs);
-  // A term has one leader, so nobody leads between that one's resignation and the win of the next term.
-  const isVacancy = span.last.kind === "elected" && span.last.term - 1 === endedTerm;
   return {
     ...span,
     facts,
     members,
-    isClusterWide: isVacancy || leaveNoQuorum(members, span.trigger.timeMs, logs),
+    isClusterWide: isVacancy(span, logs) || leaveNoQuorum(members, span.trigger.timeMs, logs),
     isOngoing: leaderOf(span.last) === null,
     timeoutMs: logs.timeoutMsOf(span.trigger),
   };
 }
+
+/** A term has one leader, so nobody leads between that one's resignation and the win of the next term. */
+export const isVacancy = (span: Span, logs: Logs): boolean =>
+  span.last.kind === "elected" && span.last.term - 1 === findEndedTerm(span, logs);
 
 /** Returns the term whose leader has resigned with a span's trigger, or null if the lines show none. */
 function findEndedTerm({ trigger, formerLeader }: Span, logs: Logs): number | null {

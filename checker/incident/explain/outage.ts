@@ -63,9 +63,14 @@ export const listFactsIn = ({ first, last }: Span, logs: Logs): Fact[] =>
   sliceByTime(logs.facts, first.timeMs, last.timeMs);
 
 /** If the logs begin after an election, the first member to lose its winner names it. */
-export function findInitialLeader({ order, nameOf }: Logs): string | null {
-  const lines = order.all.map(({ line }) => line).filter((line) => line.source === "raft");
-  const id = readFormerLeader(lines.find(({ parsed }) => parsed.source === "node")?.parsed);
+export function findInitialLeader({ order, nameOf, listFacts }: Logs): string | null {
+  const first = order.all.find(
+    ({ line }) => line.source === "raft" && line.parsed.source === "node",
+  );
+  // The lines that named the winner of an earlier election may be missing.
+  const [win] = listFacts("elected");
+  if (first?.line.source !== "raft" || (win && win.timeMs < first.timeMs)) return null;
+  const id = readFormerLeader(first.line.parsed);
   return id === null ? null : nameOf(id);
 }
 

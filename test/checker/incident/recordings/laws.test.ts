@@ -39,6 +39,22 @@ extendedTest("fewer lines, or other clocks and files, may only weaken an answer"
   expect(await listNewFailures(listDerivedInputs)).toEqual([]);
 });
 
+extendedTest("a cut line may only weaken an answer", async () => {
+  const cutLine = ({ logs }: Recording, pattern: RegExp): Input => ({
+    kind: "cut",
+    label: `cut ${pattern.source}`,
+    logs: logs.map(({ name, text }) => {
+      const lines = text.split("\n");
+      const i = lines.findLastIndex((line) => pattern.test(line));
+      return { name, text: (i < 0 ? lines : lines.with(i, lines[i]!.slice(0, -12))).join("\n") };
+    }),
+  });
+  const patterns = [/elected leader/, /with higher term/, /newRaft/];
+  const select = (recording: Recording) => patterns.map((pattern) => cutLine(recording, pattern));
+  const failures = await listNewFailures(select);
+  expect(failures.filter((failure) => !isAccepted({ ...failure, input: "whole" }))).toEqual([]);
+});
+
 slowTest.for(acceptedFailures)("$recording still breaks the law $law", async (accepted) => {
   const recording = readCorpus().find(({ name }) => name === accepted.recording)!;
   const inputs = [selectWholeLogs(recording), ...listDerivedInputs(recording)];
