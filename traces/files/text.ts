@@ -25,10 +25,11 @@ export async function* readText(chunks: FileChunks): AsyncGenerator<string> {
   for await (const chunk of decompress(chunks)) {
     if (decoder === null) rejectOtherFormats(chunk);
     decoder ??= createDecoder(chunk);
+    let text = decoder.decode(chunk, { stream: true });
     // A power loss or a rotation can leave a hole of NUL bytes in a log that is otherwise text.
-    const text = decoder.decode(chunk, { stream: true }).replaceAll(/\0{2,}/g, "\0");
+    if (text.includes("\0")) text = text.replaceAll(/\0{2,}/g, "\0");
 
-    const end = text.search(decoder.encoding === "utf-8" ? garbledUtf8 : garbledUtf16);
+    const end = findGarbledPart(text, decoder.encoding);
     yield end === -1 ? text : text.slice(0, end);
     if (end !== -1)
       throw new NotTextError(
@@ -36,6 +37,13 @@ export async function* readText(chunks: FileChunks): AsyncGenerator<string> {
       );
   }
   if (decoder !== null) yield decoder.decode();
+}
+
+/** Returns the offset at which the text ends and something else begins, or -1. */
+function findGarbledPart(text: string, encoding: string): number {
+  if (encoding !== "utf-8") return text.search(garbledUtf16);
+  // Binary data and other encodings have one of these, and `includes` is much faster than the pattern.
+  return text.includes("\0") || text.includes("\ufffd") ? text.search(garbledUtf8) : -1;
 }
 
 /** An invalid byte, or a control character other than white space and the escape of colors. */
