@@ -19,6 +19,7 @@ test.for([
     'patch=hello {"electionTicks":"omit"}',
     /"hello": top level: missing required field "electionTicks"/,
   ],
+  ['patch=hello {"network":"omit"}', /"hello": .*"network"/],
   ['patch=hello {"version":2}', /"hello": version: expected 1, the only version/],
   ['patch=hello {"ops":["snapshot"]}', /"hello": ops\[0\]: expected one of "read"/],
   [
