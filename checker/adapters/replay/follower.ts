@@ -22,6 +22,14 @@ import { rarely, sometimes, usually } from "#checker/methods/random.ts";
 /** A round of pre-votes among five members, and a second try, take about this many. */
 const maxHelpingSteps = 16;
 
+const extraFaults = [
+  ["timeout"],
+  ["restart"],
+  ["stall"],
+  ["compact"],
+  ["compact", "restart"],
+] as const;
+
 /** The IDs of the steps that were taken for one saved step. `end` is that of the next. */
 interface Span {
   readonly start: number;
@@ -51,7 +59,9 @@ export class Follower {
 
   async follow(): Promise<void> {
     const { run, random } = this.nemesis;
+    const struck = this.steps.length > 0 && random.happens(sometimes) && random.pick(this.steps);
     for (const step of this.steps) {
+      if (step === struck) await this.#strike(step);
       if (random.happens(this.#noisePercent)) await this.#addNoise(step);
       const start = run.nextStepId;
       await this.#take(step);
@@ -182,6 +192,14 @@ export class Follower {
       return this.#act("timeout", member);
     }
     if (step.message) await this.#deliverLike(step.message, member);
+  }
+
+  /** A fix may cover the saved run, but not the same run with one more fault at one of its moments. */
+  async #strike(step: SavedStep): Promise<void> {
+    const { random, members, may } = this.nemesis;
+    const victim = random.happens(usually) ? step.member : random.pick(members);
+    const possible = extraFaults.filter((ops) => ops.every((op) => op === "timeout" || may(op)));
+    for (const op of random.pick(possible)) await this.#act(op, victim);
   }
 
   /** A change may have made the failure need one more tick, write or message. */

@@ -32,8 +32,8 @@ import { maxMembers, optionalOps, type Hello } from "#checker/adapters/protocol/
 import { explainMissingProperty } from "#checker/adapters/report/documents.ts";
 import { propertyNames, type PropertyName } from "#checker/adapters/run/properties.ts";
 import type { Run } from "#checker/adapters/run/run.ts";
-import { stepOps, type Schedule } from "#checker/adapters/run/schedule.ts";
-import { removableNames } from "#checker/adapters/search/permission.ts";
+import type { Schedule } from "#checker/adapters/run/schedule.ts";
+import { removableNames, type RemovableName } from "#checker/adapters/search/permission.ts";
 import { searchAdapter, type SearchOptions } from "#checker/adapters/search/search.ts";
 import { isConfirmed, judgeAbsence, type ReplayOutcome } from "#checker/answer/real-code.ts";
 import { LimitReachedError } from "#checker/core/explore/limits.ts";
@@ -42,6 +42,8 @@ import { Neighborhood } from "./neighborhood.ts";
 
 export interface SavedRunOptions extends AdapterOptions {
   readonly skip: readonly PropertyName[];
+  /** The properties that open bugs violate. */
+  readonly knownProperties?: readonly PropertyName[];
   /** Whether to shrink the run if it fails again. */
   readonly shrinks: boolean;
 }
@@ -56,6 +58,8 @@ export interface Trial {
   difference: RunDifference | null;
   /** The size of the search near the saved run. */
   nearbySteps: number;
+  /** What the adapter can do, but that search has left out. */
+  unusedFaults: readonly RemovableName[];
   /** The first step at which a member no longer reacts as it did, if the saved steps no longer fail. */
   detour: RunDifference | null;
   /** Why the search near the run has not checked its property, if it has not. */
@@ -75,6 +79,7 @@ export async function trySavedRun(saved: SavedRun, options: SavedRunOptions): Pr
     runs: [],
     difference: null,
     nearbySteps: 0,
+    unusedFaults: [],
     detour: null,
     omission: null,
     failure: null,
@@ -198,6 +203,7 @@ async function examineAbsence(
 ): Promise<void> {
   const detour = selectLatest(trial.runs.map((run) => findDetour(saved, recordRun(run))));
   const neighborhood = new Neighborhood(saved, detour?.reaction);
+  trial.unusedFaults = listUnusedFaults(saved, options, trial.hello!);
   const search = {
     ...planNearbySearch(saved, options, trial),
     origin: neighborhood,
@@ -224,14 +230,25 @@ async function examineAbsence(
   });
 }
 
+/**
+ * A fix that is half made often leaves a bug that needs one more fault, such as a restart. So all faults are used,
+ * unless the search that found the run lacked them, or they could lead to a known failure of the same property.
+ */
+function listUnusedFaults(
+  saved: SavedRun,
+  options: SavedRunOptions,
+  hello: Hello,
+): RemovableName[] {
+  const hasKnownTwin = options.knownProperties?.includes(saved.property);
+  const allowed = hasKnownTwin ? listUsedMoves(saved) : ["restart", ...(saved.hello.ops ?? [])];
+  const possible: readonly string[] = ["restart", ...(hello.ops ?? [])];
+  return removableNames.filter((name) => possible.includes(name) && !allowed.includes(name));
+}
+
 function planNearbySearch(saved: SavedRun, options: SavedRunOptions, trial: Trial): SearchOptions {
   const { property, recovery, setup, maxRounds } = saved;
   const isUnchanged =
     trial.difference === null && !recovery && trial.runs[0]!.optionsNote === setup.note;
-  // The search that found the run may have been told to leave out any fault that the run does not have.
-  const faults = [...stepOps, "incident"].filter((name) => !listUsedMoves(saved).includes(name));
-  const isListed = (name: string): boolean =>
-    optionalOps.every((op) => op !== name || trial.hello!.ops?.includes(op));
 
   return {
     ...options,
@@ -245,9 +262,7 @@ function planNearbySearch(saved: SavedRun, options: SavedRunOptions, trial: Tria
     skip: propertyNames.filter((name) => name !== property),
     // A cluster that is stuck for the same reason may now miss another goal.
     sought: recovery ? undefined : identifySavedRun(saved),
-    without: removableNames.filter(
-      (name) => name === "sweep" || (faults.includes(name) && isListed(name)),
-    ),
+    without: ["sweep", ...trial.unusedFaults],
     stopsAtFirst: true,
     onFailure: noop,
   };

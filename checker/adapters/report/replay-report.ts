@@ -57,7 +57,7 @@ export const findFailingRun = ({ failure }: Trial): SavedRun | undefined =>
 function describeFinding(saved: SavedRun, trial: Trial): string {
   const { outcome, runs } = trial;
   const { property } = saved;
-  const nearby = `${formatWithThousandsSeparators(trial.nearbySteps)} steps near them`;
+  const nearby = describeNearbySearch(saved, trial);
   const absence = `${property} did not fail again in ${formatCountWithNoun(runs.length, "replay")}`;
   switch (outcome) {
     case "failed":
@@ -80,6 +80,13 @@ function describeFinding(saved: SavedRun, trial: Trial): string {
     case "skipped":
       return `${property} was not checked, since --skip leaves it out.`;
   }
+}
+
+/** For example: "40,000 random steps near them, with 3 voters and without restart". */
+function describeNearbySearch({ setup }: SavedRun, { nearbySteps, unusedFaults }: Trial): string {
+  const steps = formatWithThousandsSeparators(nearbySteps);
+  const search = `${steps} random steps near them, with ${formatCountWithNoun(setup.voters, "voter")}`;
+  return unusedFaults.length === 0 ? search : `${search} and without ${unusedFaults.join(", ")}`;
 }
 
 /** @param hasTable - Whether the screen has a table, whose rows are events of several steps. */

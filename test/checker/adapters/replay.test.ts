@@ -117,6 +117,24 @@ for (const bug of [
   );
 }
 
+for (const [bug, halfFixed, design] of [
+  ["forgetsVote", "forgetsVoteAfterSnapshot", []],
+  ["votesTwice", "votesAgainAfterRestart", []],
+  ["readsUnapplied", "readsWhileStalled", ["acksAtCommit", "appliesLate"]],
+] as const) {
+  extendedTest(`the replay of ${bug} fails if ${halfFixed} is left of it`, async (context) => {
+    const command = textbookCommand("plain", ...design);
+    const path = await saveFailure(context, [...command, bug], `--seed ${getTestSeed(context)}`);
+    expect((await replayAsJson([path], [...command, halfFixed])).answer).toBe("fail");
+  });
+}
+
+slowTest("a known failure of the same property keeps new faults out of a replay", async () => {
+  const path = join(archive, "ElectionSafety.json");
+  const { out } = await replay([path, "--known", path], toyCommand("reads"));
+  expect(out).toMatch(/random steps near them, with 3 voters and without read/);
+});
+
 slowTest(
   "each run of a folder and of several files has its own answer, also in JSON and JUnit",
   async (context) => {

@@ -103,7 +103,7 @@ export class Raft {
     if (!this.mayCampaign) return;
     const term = this.nextTerm;
     Object.assign(this, { role: isPreVote ? "preCandidate" : "candidate", leader: 0, grants: [] });
-    if (!isPreVote) Object.assign(this, { term, vote: this.id });
+    if (!isPreVote) Object.assign(this, { term, vote: this.id, hasVoted: true });
 
     const { lastIndex, lastTerm } = this.log;
     for (const peer of listVoters(this.config).filter((id) => id !== this.id))
@@ -115,12 +115,13 @@ export class Raft {
     const { log, switches } = this;
     const isUpToDate =
       lastTerm > log.lastTerm || (lastTerm === log.lastTerm && lastIndex >= log.lastIndex);
-    const isFree = term > this.term || [0, from].includes(this.vote) || switches.votesTwice;
+    const ignoresVote = switches.votesTwice || (switches.votesAgainAfterRestart && !this.hasVoted);
+    const isFree = term > this.term || [0, from].includes(this.vote) || ignoresVote;
     if (!isUpToDate || !isFree) return;
     if (switches.joinerRefusesVotes && !listVoters(this.config).includes(this.id)) return;
 
     if (!isPreVote) {
-      this.vote = from;
+      Object.assign(this, { vote: from, hasVoted: true });
       this.resetTimer();
     }
     this.send(from, "Granted", { term, isPreVote });

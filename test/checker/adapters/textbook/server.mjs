@@ -87,7 +87,9 @@ export class Server {
 
   save() {
     const { term, log } = this.raft;
-    const vote = this.switches.forgetsVote ? 0 : this.raft.vote;
+    const { forgetsVote, forgetsVoteAfterSnapshot } = this.switches;
+    const isForgotten = forgetsVote || (forgetsVoteAfterSnapshot && log.snapshot.index > 1);
+    const vote = isForgotten ? 0 : this.raft.vote;
     const state = { term, vote, log, commit: this.savesCommit ? this.raft.commit : 0 };
     if (Object.keys(state).every((name) => state[name] === this.lastSaved[name])) return;
     this.lastSaved = state;
@@ -190,7 +192,8 @@ export class Server {
     const { raft, switches } = this;
     if (!raft.isLeader || raft.term !== term)
       return switches.forgetsReaders ? undefined : "unknown";
-    const isApplied = raft.machine.index >= index || switches.readsUnapplied;
+    const skipsWait = switches.readsUnapplied || (switches.readsWhileStalled && this.isStalled);
+    const isApplied = raft.machine.index >= index || skipsWait;
     return isApplied && raft.isConfirmed(round) ? "reads" : undefined;
   }
 }
