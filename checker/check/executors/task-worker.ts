@@ -10,16 +10,16 @@ import { startLimits } from "./default-limits.ts";
 import type { Request, Response } from "./threads.ts";
 
 const port = parentPort!;
-const post = (response: Response) => port.postMessage(response);
 const customProperties = loadProperties(workerData as string[]);
 
-async function serve({ task, deadlineMs, stopFlag, pauseFlag }: Request): Promise<void> {
+async function serve({ id, task, deadlineMs, stopFlag, pauseFlag }: Request): Promise<void> {
+  const post = (response: Response) => port.postMessage({ id, ...response });
   const reached = { states: 0 };
   const limits = startLimits({}).with({
     reached,
     deadlineMs,
     isInterrupted: () => Atomics.load(stopFlag, 0) === 1,
-    awaitTurn: () => void Atomics.wait(pauseFlag, 0, 1),
+    awaitTurn: async () => void (await Atomics.waitAsync(pauseFlag, 0, 1).value),
     label: `${task.setup.variant.name} ${task.search.where}`,
     progress: {
       ...silentProgressReporter,

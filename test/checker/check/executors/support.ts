@@ -20,8 +20,8 @@ export class FakeWorker extends EventEmitter {
     this.isTerminated = true;
   }
 
-  async respond(response: Response): Promise<void> {
-    this.emit("message", response);
+  async respond(response: Response, { id } = this.requests.at(-1)!): Promise<void> {
+    this.emit("message", { id, ...response });
     await elapse(0);
   }
 }

@@ -25,12 +25,12 @@ test("a thread runs a task within the request's limits, and reports each stage",
     return results;
   });
   const stopFlag = new Int32Array(1);
-  port.emit("message", { task: buildTask(), deadlineMs: 90_000, stopFlag });
+  port.emit("message", { id: 7, task: buildTask(), deadlineMs: 90_000, stopFlag });
   await elapse(0);
   expect(post.mock.calls.flat()).toEqual([
-    { kind: "progress", text: "test in scenario", states: 0 },
-    { kind: "decided", results: results.slice(0, 1) },
-    { kind: "done", results },
+    { id: 7, kind: "progress", text: "test in scenario", states: 0 },
+    { id: 7, kind: "decided", results: results.slice(0, 1) },
+    { id: 7, kind: "done", results },
   ]);
 
   const [, { limits, customProperties }] = run.mock.lastCall!;

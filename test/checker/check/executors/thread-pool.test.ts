@@ -171,24 +171,46 @@ test.for<[string, string, unknown]>([
 });
 
 test("with a time limit, a long task pauses for those that wait, and then resumes", async () => {
-  const { submit, workers } = createPool({ threads: 1, deadlineMs: 20_000 });
+  const { submit, countTasks } = createPool({ threads: 1, deadlineMs: 20_000 });
   const long = await submit();
   const short = await submit();
   const isPaused = () => long.worker.requests[0]!.pauseFlag[0] === 1;
 
   await elapse(9900);
-  expect([isPaused(), workers.length]).toEqual([false, 1]);
+  expect([isPaused(), countTasks()]).toEqual([false, [1]]);
   await elapse(200);
-  expect([isPaused(), workers.length]).toEqual([true, 2]);
+  expect([isPaused(), countTasks()]).toEqual([true, [2]]);
 
-  await workers[1]!.respond(done);
-  expect(await short.readAnswer()).toEqual(results);
+  await long.worker.respond(done);
+  expect([await short.readAnswer(), await long.readAnswer()]).toEqual([results, undefined]);
   await elapse(5000);
   expect(isPaused()).toBe(false);
 });
 
+test("with several threads, no task shares that of a paused one", async () => {
+  const { submit, countTasks } = createPool({ deadlineMs: 20_000 });
+  for (let i = 0; i < 3; i += 1) await submit();
+  await elapse(10_100);
+  expect(countTasks()).toEqual([1, 1, 1]);
+});
+
+test("a paused task begins again if its thread is ended because of another", async () => {
+  const { submit, workers } = createPool({ threads: 1, deadlineMs: 20_000 });
+  const long = await submit();
+  const stuck = await submit();
+  await elapse(10_100);
+
+  stuck.cancellation.abort();
+  await elapse(1400);
+  expect(long.worker.isTerminated).toBe(true);
+  long.worker.emit("exit");
+  expect(await long.readAnswer()).toBeUndefined();
+  await workers[1]!.respond(done);
+  expect(await long.readAnswer()).toEqual(results);
+});
+
 test("a paused task wakes up to be cancelled, and leaves no thread taken", async () => {
-  const { submit, workers, countTasks } = createPool({ threads: 1, deadlineMs: 20_000 });
+  const { submit, countTasks } = createPool({ threads: 1, deadlineMs: 20_000 });
   const long = await submit();
   await submit();
   await elapse(10_100);
@@ -198,11 +220,11 @@ test("a paused task wakes up to be cancelled, and leaves no thread taken", async
   const [{ pauseFlag, stopFlag }] = long.worker.requests as [threads.Request];
   expect([pauseFlag[0], stopFlag[0]]).toEqual([0, 1]);
 
-  for (const worker of workers) await worker.respond(done);
+  for (const request of long.worker.requests) await long.worker.respond(done, request);
   await submit();
   await submit();
   await elapse(20);
-  expect(countTasks()).toEqual([2, 1]);
+  expect(countTasks()).toEqual([3]);
 });
 
 test("without a time limit, no task pauses", async () => {
