@@ -8,12 +8,12 @@ import { compact, range, uniq } from "es-toolkit";
 
 import type { SavedRecovery } from "#checker/adapters/failures/saved-run.ts";
 import { describeGaps, findGaps } from "#checker/adapters/run/gaps.ts";
-import {
-  type GroupedTimeline,
-  type MemberStatesByName,
-  type SequenceDiagramMessage,
-  type TimelineEvent,
-  type TimelineStep,
+import type {
+  GroupedTimeline,
+  MemberStatesByName,
+  SequenceDiagramMessage,
+  TimelineEvent,
+  TimelineStep,
 } from "#traces/render/timeline.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
 import { formatList, formatWithThousandsSeparators } from "#traces/util/format.ts";
