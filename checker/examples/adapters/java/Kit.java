@@ -1,7 +1,6 @@
 import static java.nio.charset.StandardCharsets.UTF_8;
 import static java.util.Objects.requireNonNullElse;
 import static java.util.concurrent.TimeUnit.NANOSECONDS;
-import static java.util.stream.Collectors.joining;
 
 import java.io.BufferedReader;
 import java.io.FileDescriptor;
@@ -139,7 +138,7 @@ public final class Kit {
 
     var server = new Server<>(hello, tick, reset, new HashMap<>());
     for (String line; (line = in.readLine()) != null; ) {
-      out.println(toJson(server.respond(Command.parse(line))));
+      out.println(appendJson(new StringBuilder(), server.respond(Command.parse(line))));
       // Commands arrive in batches, and one write for all of their answers is faster.
       if (!in.ready()) out.flush();
     }
@@ -262,8 +261,7 @@ public final class Kit {
     private int post(int to, Message<M> message, Integer request) {
       int position = network.size();
       network.add(new Envelope<>(message.body, request));
-      report(
-          "sent", Map.of("to", to, "type", message.type, "note", message.note, "body", position));
+      report("sent", new Sent(to, message.type, message.note, position));
       return position;
     }
 
@@ -512,6 +510,8 @@ public final class Kit {
   /** For a reply, {@code request} is the position of its request, and otherwise null. */
   private record Envelope<M>(M body, Integer request) {}
 
+  private record Sent(int to, String type, String note, int position) {}
+
   private record PendingJob(Job job, CompletableFuture<Void> ended) {}
 
   private record Cluster<M>(
@@ -588,25 +588,44 @@ public final class Kit {
     return text.toString();
   }
 
-  private static String toJson(Object value) {
+  private static StringBuilder appendJson(StringBuilder json, Object value) {
     return switch (value) {
-      case null -> "null";
-      case Number _, Boolean _ -> value.toString();
-      case Collection<?> items -> items.stream().map(Kit::toJson).collect(joining(",", "[", "]"));
-      case Map<?, ?> fields ->
-          fields.entrySet().stream()
-              .map(field -> toJson(field.getKey()) + ":" + toJson(field.getValue()))
-              .collect(joining(",", "{", "}"));
-      default -> quote(value.toString());
+      case null -> json.append("null");
+      case Number _, Boolean _ -> json.append(value);
+      // quorate reads a message fastest if its fields have this order.
+      case Sent(int to, String type, String note, int position) -> {
+        appendQuoted(json.append("{\"to\":").append(to).append(",\"type\":"), type);
+        appendQuoted(json.append(",\"note\":"), note);
+        yield json.append(",\"body\":").append(position).append('}');
+      }
+      case Collection<?> items -> {
+        json.append('[');
+        for (var item : items) appendJson(separate(json), item);
+        yield json.append(']');
+      }
+      case Map<?, ?> fields -> {
+        json.append('{');
+        for (var field : fields.entrySet()) {
+          appendJson(appendJson(separate(json), field.getKey()).append(':'), field.getValue());
+        }
+        yield json.append('}');
+      }
+      default -> appendQuoted(json, value.toString());
     };
   }
 
-  private static String quote(String text) {
-    var quoted = new StringBuilder("\"");
+  /** Adds a comma, except at the start of a list or an object. */
+  private static StringBuilder separate(StringBuilder json) {
+    char last = json.charAt(json.length() - 1);
+    return last == '[' || last == '{' ? json : json.append(',');
+  }
+
+  private static StringBuilder appendQuoted(StringBuilder json, String text) {
+    json.append('"');
     for (char c : text.toCharArray()) {
-      if (c < ' ' || c == '"' || c == '\\') quoted.append("\\u%04x".formatted((int) c));
-      else quoted.append(c);
+      if (c < ' ' || c == '"' || c == '\\') json.append("\\u%04x".formatted((int) c));
+      else json.append(c);
     }
-    return quoted.append('"').toString();
+    return json.append('"');
   }
 }

@@ -21,12 +21,13 @@ import argparse
 import asyncio
 import itertools
 import json
+import os
 import random
 import selectors
 import sys
 import traceback
 from collections import defaultdict
-from collections.abc import Callable, Coroutine, Sequence
+from collections.abc import Callable, Coroutine, Iterator, Sequence
 from dataclasses import dataclass
 from pathlib import Path
 from typing import Any, Literal, Protocol, Required, TypedDict, override
@@ -220,7 +221,7 @@ class Host[M]:
         """A message never leaves the process. quorate gets its position as its body."""
         position = len(self._network)
         self._network.append(_Envelope(message.body, request))
-        sent = {"to": to, "type": message.type, "note": message.note or None, "body": position}
+        sent = {"to": to, "type": message.type, "note": message.note, "body": position}
         self._events["sent"].append(sent)
         return position
 
@@ -297,14 +298,26 @@ def serve[M](
 
     # Whatever the library prints must not be taken for an answer.
     answers, sys.stdout = sys.stdout, sys.stderr
-    for line in sys.stdin:
-        try:
-            answer = respond(json.loads(line))
-        except Exception as error:  # noqa: BLE001
-            answer = {"panic": _describe_panic(error)}
-        print(json.dumps(answer), file=answers, flush=True)
+    encoder = json.JSONEncoder(separators=(",", ":"))
+    # Commands arrive in batches, and one write for all of their answers is faster.
+    for batch in _read_batches():
+        for line in batch:
+            try:
+                answer = respond(json.loads(line))
+            except Exception as error:  # noqa: BLE001
+                answer = {"panic": _describe_panic(error)}
+            answers.write(encoder.encode(answer) + "\n")
+        answers.flush()
     for cluster in clusters.values():
         cluster.close()
+
+
+def _read_batches() -> Iterator[list[str]]:
+    """Yields the whole lines of each read from standard input."""
+    partial = ""
+    while data := os.read(sys.stdin.fileno(), 1 << 14):
+        *lines, partial = (partial + data.decode()).split("\n")
+        yield lines
 
 
 type _Command = dict[str, Any]
