@@ -140,8 +140,8 @@ function keepIfEqual(
 }
 
 /** Lists the voters of both halves of a joint configuration. */
-export const listAllVoters = ({ voters = [], outgoing = [] }: MemberState): number[] =>
-  union(voters, outgoing);
+export const listAllVoters = ({ voters = [], outgoing = [] }: MemberState): readonly number[] =>
+  outgoing.length === 0 ? voters : union(voters, outgoing);
 
 /** Tests whether these members are a majority of the voters that a member knows, in both halves if it has two. */
 export function isQuorumOf(

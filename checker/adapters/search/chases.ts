@@ -4,8 +4,9 @@
  * It only takes steps, so a state that looked worse than it was costs time, and causes no false alarm.
  */
 
-import { difference, xor } from "es-toolkit";
+import { difference } from "es-toolkit";
 
+import { isSameSet } from "#checker/adapters/run/voter-checks.ts";
 import { rarely, sometimes } from "#checker/methods/random.ts";
 import { deliverOldAnswers, flush, spread } from "./deliveries.ts";
 import { runElection, prepare } from "./elections.ts";
@@ -139,7 +140,7 @@ export class Chaser {
       if (nemesis.termOf(leader) < nemesis.highestTerm) continue;
       for (const rival of run.members) {
         const rivalVoters = run.votersOf(rival);
-        if (xor(rivalVoters, run.votersOf(leader)).length === 0) continue;
+        if (isSameSet(rivalVoters, run.votersOf(leader))) continue;
 
         const isNeededByRival = (id: number): boolean =>
           rivalVoters.includes(id) && !nemesis.isAhead(id, rival);
