@@ -1,7 +1,7 @@
 /** The moves that make members campaign. */
 
 import { rarely, sometimes, usually } from "#checker/methods/random.ts";
-import { deliverOld, deliverOldAnswers, deliverRareMessages, flush, spread } from "./deliveries.ts";
+import { deliverOld, deliverOldAnswers, deliverRareMessages, flush } from "./deliveries.ts";
 import type { Nemesis } from "./nemesis.ts";
 import { classifyPair, hasConflict } from "./situations.ts";
 
@@ -128,15 +128,6 @@ async function endLeases(nemesis: Nemesis, voters: readonly number[]): Promise<v
     if (nemesis.mayRestart && random.happens(sometimes)) await nemesis.act("restart", id);
     else await nemesis.act("tick", id, ticks);
   }
-}
-
-/** The move "contest": several members time out at once. */
-export async function contest(nemesis: Nemesis): Promise<void> {
-  const { random, members } = nemesis;
-  for (let left = random.pick([2, 3]); left > 0; left -= 1)
-    await nemesis.act("timeout", random.pick(members));
-  for (let left = 2; left > 0; left -= 1)
-    await spread(nemesis, nemesis.pickGroup(random.pick(members)));
 }
 
 /** The move "duel": rivals stand in the same term, and ask the same voters in turn, who may restart in between. */

@@ -15,7 +15,7 @@ import {
   spreadAndPump,
   watchCommits,
 } from "./deliveries.ts";
-import { contest, duel, echo, electSomebody, runElection } from "./elections.ts";
+import { duel, echo, electSomebody, runElection } from "./elections.ts";
 import { recoverIfUnusual, recoverWithTasks } from "./endings.ts";
 import type { Prefix } from "./guide.ts";
 import type { Nemesis } from "./nemesis.ts";
@@ -29,7 +29,7 @@ const defaultSizes: readonly number[] = [3, 3, 3, 3, 3, 3, 3, 3, 5, 5, 5, 5, 4, 
 const recoveredPercent = 15;
 
 /** These moves are as likely to matter at a follower. */
-const movesForAnyMember: readonly MoveName[] = ["tick", "restart", "stall", "late", "compact"];
+const movesForAnyMember: readonly MoveName[] = ["restart", "stall", "late", "compact"];
 
 const plots = {
   lag: causeLag,
@@ -113,7 +113,6 @@ async function takeMove(nemesis: Nemesis, move: MoveName): Promise<void> {
   nemesis.ingredients.push(`random/${move}`);
   if (move === "tails") return leaveTail(nemesis);
   if (move === "duel") return duel(nemesis);
-  if (move === "contest") return contest(nemesis);
   if (move === "echo") return echo(nemesis);
 
   if (isPlot(move)) {
@@ -128,12 +127,6 @@ async function takeMove(nemesis: Nemesis, move: MoveName): Promise<void> {
 
   const member = random.pick(wantsLeader ? leaders : members);
   if (move === "rare") return deliverRareMessages(nemesis);
-  if (move === "calm")
-    return passTime(
-      nemesis,
-      nemesis.pickGroup(member),
-      1 + random.drawInteger(nemesis.electionTicks),
-    );
 
   const voters = nemesis.run.votersOf(member);
   if (move === "late") await deliverOld(nemesis, member, random.pick([1, 1, 3, 8]));

@@ -25,8 +25,6 @@ export async function submitRequest(
       return;
     case "read":
       return nemesis.act("read", member, run.nextRequest);
-    case "tick":
-      return nemesis.act("tick", member, 1 + random.drawInteger(nemesis.electionTicks));
     case "transfer":
       return nemesis.act("transfer", member, random.pick(run.members));
     case "stall":

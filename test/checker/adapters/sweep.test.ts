@@ -117,7 +117,7 @@ slowTest(
     );
     expect(code).toBe(0);
     expect(unwrap(out)).toMatch(
-      /Swept [\d,]+ of the [\d,]+ ways in which one of 17 faults can strike/,
+      /Swept [\d,]+ of the [\d,]+ ways in which one of 15 faults can strike/,
     );
     expect(unwrap(out)).toMatch(
       /Never the scenarios .*"catching up by snapshot".* a snapshot that arrives/,

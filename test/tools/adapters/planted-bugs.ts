@@ -106,6 +106,17 @@ export const plantedBugs: Readonly<Record<string, Edit>> = {
   "backlog-survives-term": ["raft.go", "r.pendingConfIndex = 0\n\tr.uncommittedSize = 0", "r.pendingConfIndex = 0; if !ON { r.uncommittedSize = 0 }"],
   "active-only-by-appends": ["raft.go", "case pb.MsgHeartbeatResp:\n\t\tpr.RecentActive = true", "case pb.MsgHeartbeatResp: pr.RecentActive = !ON || pr.RecentActive"],
 
+  // Joint changes, learners and forwarding
+  "joint-commit-incoming": ["tracker/tracker.go", "return uint64(p.Voters.CommittedIndex(", "if ON { return uint64(p.Voters[0].CommittedIndex(matchAckIndexer(p.Progress))) }; $&"],
+  "joint-vote-incoming": ["tracker/tracker.go", "result := p.Voters.VoteResult(p.Votes)", "$&; if ON { result = p.Voters[0].VoteResult(p.Votes) }"],
+  "outgoing-never-stands": ["raft.go", "func (r *raft) promotable() bool {", "$& if _, in := r.trk.Voters[0][r.id]; ON && !in { return false }"],
+  "leave-waits-for-all": ["raft.go", "r.raftLog.appliedTo(newApplied, size)", "$&; if ON { for id := range r.trk.Voters[1] { if r.trk.Progress[id].Match < r.pendingConfIndex { return } } }"],
+  "learners-next-lost": ["confchange/restore.go", "range cs.LearnersNext", "range map[bool][]uint64{false: cs.LearnersNext}[ON]"],
+  "learner-ack-commits": ["tracker/tracker.go", "return quorum.Index(pr.Match), true", "if ON { for _, o := range l { if o.IsLearner && o.Match > pr.Match { return quorum.Index(o.Match), true } } }; $&"],
+  "learner-ack-reads": ["raft.go", "rss := r.readOnly.maybeAdvance(r.trk.Voters)", "if ON && pr.IsLearner { for id := range r.trk.Voters[0] { if id != r.id { r.readOnly.recvAck(id, m.GetContext()); break } } }; $&"],
+  "learner-drops-writes": ["raft.go", "} else if r.disableProposalForwarding {", "} else if ON && r.isLearner || r.disableProposalForwarding {"],
+  "forwarded-transfer-lost": ["raft.go", "case pb.MsgTransferLeader:\n\t\tif r.lead == None {", "case pb.MsgTransferLeader: if ON || r.lead == None {"],
+
   // A server's own mistake
   "client-forgotten": ["../adapter/member.go", "_ = m.node.Step(c.Body)", "led := m.leads(); $&; if ON && led && !m.leads() { m.host.clients = nil }"],
 
@@ -125,8 +136,6 @@ export const plantedBugs: Readonly<Record<string, Edit>> = {
   "missing-entry-has-term-0-76f1249": ["log.go", "if i+1 < l.firstIndex() {", "if ON && (i+1 < l.firstIndex() || i > l.lastIndex()) { return 0, nil }; $&"],
   "snapshot-makes-no-learner-2f28e8a": ["raft.go", "if !found {", "if !found || ON && !r.isLearner && slices.Contains(cs.Learners, r.id) {"],
   "ignored-change-fills-backlog-a370b6f": ["raft.go", "m.GetEntries()[i] = &pb.Entry{Type: pb.EntryNormal.Enum()}", "if ON { r.uncommittedSize += payloadSize(e) }; $&"],
-
-  // Fixes on which no move was tuned
   "outgoing-voter-refuses-snapshot-a424e5b": ["raft.go", "cs.VotersOutgoing,", "map[bool][]uint64{false: cs.VotersOutgoing}[ON],"],
   "repeated-addition-stays-pending-141a265": ["raft.go", "cfg, trk, err := func() (", "if _, joint := cc.EnterJoint(); ON && !joint && len(cc.Changes) == 1 && cc.Changes[0].GetType() == pb.ConfChangeAddNode { if _, ok := r.trk.Voters[0][cc.Changes[0].GetNodeId()]; ok { r.pendingConfIndex = math.MaxUint64 } }; $&"],
   "forwarded-read-has-term-06b9fc9": ["raft.go", "m.GetType() != pb.MsgReadIndex {", "(ON || m.GetType() != pb.MsgReadIndex) {"],
