@@ -8,8 +8,10 @@ export const neededBy: Readonly<Partial<Record<Ingredient, string>>> = {
   "random/comeback": "hint-as-match",
   "random/duel": "transfer-gets-second-vote",
   "random/echo": "stale-vote",
+  "random/interlude": "old-append-acks-log",
   "random/straggler": "transfer-skips-log-check",
   "random/usurp": "read-any-ack",
+  "sweep/restart from a snapshot": "learners-next-lost",
   "sweep/timeout": "campaigns-during-restore",
   "sweep/transfer": "timeout-now-skips-checks",
 };

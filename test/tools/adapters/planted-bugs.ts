@@ -138,7 +138,6 @@ export const plantedBugs: Readonly<Record<string, Edit>> = {
   "ignored-change-fills-backlog-a370b6f": ["raft.go", "m.GetEntries()[i] = &pb.Entry{Type: pb.EntryNormal.Enum()}", "if ON { r.uncommittedSize += payloadSize(e) }; $&"],
   "outgoing-voter-refuses-snapshot-a424e5b": ["raft.go", "cs.VotersOutgoing,", "map[bool][]uint64{false: cs.VotersOutgoing}[ON],"],
   "repeated-addition-stays-pending-141a265": ["raft.go", "cfg, trk, err := func() (", "if _, joint := cc.EnterJoint(); ON && !joint && len(cc.Changes) == 1 && cc.Changes[0].GetType() == pb.ConfChangeAddNode { if _, ok := r.trk.Voters[0][cc.Changes[0].GetNodeId()]; ok { r.pendingConfIndex = math.MaxUint64 } }; $&"],
-  "forwarded-read-has-term-06b9fc9": ["raft.go", "m.GetType() != pb.MsgReadIndex {", "(ON || m.GetType() != pb.MsgReadIndex) {"],
   "last-append-stays-in-flight-dcd623a": ["tracker/inflights.go", "in.count -= i", "if ON && i == in.count { return }; $&"],
   "prevote-granted-in-own-term-d4471b2": ["raft.go", "Term: m.Term, Type: voteRespMsgType", "Term: map[bool]*uint64{true: new(r.Term), false: m.Term}[ON], Type: voteRespMsgType"],
   "bytes-survive-probe-e419ba5": ["tracker/inflights.go", "in.bytes = 0", "if !ON { $& }"],

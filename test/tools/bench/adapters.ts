@@ -118,7 +118,7 @@ async function measureNeeds(
   plant: (bug: string) => string[],
   { seeds, steps }: AdapterBenchmarkOptions,
 ): Promise<void> {
-  const printRow = startTable({ "move or fault": 20, bug: 32, seed: 4, with: 9, without: 9 });
+  const printRow = startTable({ "move or fault": 29, bug: 32, seed: 4, with: 9, without: 9 });
   for (const ingredient of ingredients) {
     const bug = neededBy[ingredient]!;
     for (const seed of seeds) {
