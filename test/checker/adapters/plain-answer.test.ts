@@ -21,14 +21,14 @@ test("a report that a member repeats is parsed once", () => {
   expect(readPlainAnswer(line.replace('"term":5', '"term":6'), first)!.report.term).toBe(6);
 });
 
-test("the shortcut declines a line, or reads it as the general parser does", (context) => {
+test("the shortcut declines a line, or reads it as the general parser does", async (context) => {
   const pieces = [...'0169.-,:"\\{}[] \t\r', "", "null", '"sent":[],', "\\u0041", "x".repeat(200)];
   const edit = fc.tuple(fc.nat(line.length), fc.nat(2), fc.constantFrom(...pieces));
   const last = readPlainAnswer(line, undefined)!;
   const duplicate = [line.indexOf(report), 0, '"sent":[],'] as [number, number, string];
   let accepted = 0;
 
-  fc.assert(
+  await fc.assert(
     fc.property(fc.array(edit, { maxLength: 2 }), (edits) => {
       let text = line;
       for (const [start, length, piece] of edits)
