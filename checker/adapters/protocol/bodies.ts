@@ -39,7 +39,7 @@ export function cutBodies(line: string): string[] {
       if (isKey("body", line, stringStart, stringEnd)) bodyStart = i + 1;
     } else if (code === comma || code === closeBrace || code === closeBracket) {
       if (bodyStart !== -1 && depth === messageDepth) {
-        bodies[messages - 1] = copyText(line.slice(bodyStart, i).trim());
+        bodies[messages - 1] = copyText(line.slice(bodyStart, i));
         bodyStart = -1;
       }
       if (code !== comma) depth -= 1;
@@ -61,4 +61,4 @@ function isKey(key: string, line: string, start: number, end: number): boolean {
 }
 
 /** V8's slice of a string keeps all of that in memory, and the search remembers bodies for hours. */
-export const copyText = (slice: string): string => ` ${slice}`.slice(1);
+const copyText = (slice: string): string => ` ${slice}`.trim();

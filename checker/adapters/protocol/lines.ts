@@ -6,7 +6,6 @@ import { findSchemaError } from "#traces/format/schema-errors.ts";
 import { truncate } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { cutBodies } from "./bodies.ts";
-import { readPlainAnswer, type SplitAnswer } from "./plain-answer.ts";
 import {
   answerSchema,
   helloSchema,
@@ -52,21 +51,13 @@ export function parseAnswer(line: string, command: Command): object {
   return answer as object;
 }
 
-/** Like `parseAnswer`, for a command to a member. */
-export function parseMemberAnswer(line: string, command: Command, last?: SplitAnswer): SplitAnswer {
-  const plain = readPlainAnswer(line, last);
-  if (plain !== null) return plain;
-
-  const report = parseAnswer(line, command) as AdapterAnswer;
-  if (!report.sent?.length) return { sent: [], report, reportText: null };
-  const bodies = cutBodies(line);
-  const sent = report.sent.map(({ to, type, note = null }, i) => ({
-    to,
-    type,
-    note,
-    body: bodies[i]!,
-  }));
-  return { sent, report, reportText: null };
+/** Like `parseAnswer`, for a command to a member. Each `body` is left as the text that the adapter wrote. */
+export function parseMemberAnswer(line: string, command: Command): AdapterAnswer {
+  const answer = parseAnswer(line, command) as AdapterAnswer;
+  const { sent } = answer;
+  if (sent?.length)
+    cutBodies(line).forEach((body, i) => ((sent[i] as { body: unknown }).body = body));
+  return answer;
 }
 
 function hasPanic(answer: unknown): answer is { panic: string } {

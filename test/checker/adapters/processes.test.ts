@@ -39,7 +39,7 @@ test("a body comes back byte for byte", async (context) => {
       );
       const line = `{"x":[{"body":7}],"sent":[${messages.join(", ")}],"applied":[],"leader":false}\r`;
       const { sent } = parseMemberAnswer(line, command);
-      const commands = sent.map(({ body }) =>
+      const commands = sent!.map(({ body }) =>
         formatCommand({ ...command, message: { from: 2, body } }, 0),
       );
       expect(commands.map((each) => each.split('"from":2,"body":')[1])).toStrictEqual(

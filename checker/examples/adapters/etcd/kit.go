@@ -126,20 +126,20 @@ type Message[M any] struct {
 // State is what a member shows of itself. Only Applied and Leader are required, and the protocol's
 // reference says which checks each of the others turns on.
 type State struct {
-	Applied     []uint64
-	Leader      bool
-	Candidate   *bool
-	Term        *uint64
-	Vote        *uint64
-	Log         []uint64
-	First       *uint64
-	Commit      *uint64
-	Voters      []uint64
-	Outgoing    []uint64
-	Learners    []uint64
-	VotersIndex *uint64
-	Stopped     bool
-	Note        string
+	Applied     []uint64 `json:"applied"`
+	Leader      bool     `json:"leader"`
+	Candidate   *bool    `json:"candidate,omitzero"`
+	Term        *uint64  `json:"term,omitzero"`
+	Vote        *uint64  `json:"vote,omitzero"`
+	Log         []uint64 `json:"log,omitzero"`
+	First       *uint64  `json:"first,omitzero"`
+	Commit      *uint64  `json:"commit,omitzero"`
+	Voters      []uint64 `json:"voters,omitzero"`
+	Outgoing    []uint64 `json:"outgoing,omitzero"`
+	Learners    []uint64 `json:"learners,omitzero"`
+	VotersIndex *uint64  `json:"votersIndex,omitzero"`
+	Stopped     bool     `json:"stopped,omitzero"`
+	Note        string   `json:"note,omitzero"`
 }
 
 // Job is work that takes time, such as a write to disk. While its member is stalled, quorate decides
@@ -266,16 +266,13 @@ func Pick[T any](choices ...T) T { return choices[seededRandom.IntN(len(choices)
 func Note(pairs ...any) string {
 	note := make([]byte, 0, 64)
 	for pair := range slices.Chunk(pairs, 2) {
-		if pair[1] == uint64(0) || pair[1] == 0 || pair[1] == false {
-			continue
-		}
-		note = append(append(note, ", "...), pair[0].(string)...)
-		switch value := pair[1].(type) {
-		case bool:
-		case uint64: // The usual case, for which fmt is slow.
-			note = strconv.AppendUint(append(note, ' '), value, 10)
+		switch value := pair[1]; value {
+		case 0, uint64(0), false:
+		case true:
+			note = append(append(note, ", "...), pair[0].(string)...)
 		default:
-			note = fmt.Append(append(note, ' '), value)
+			note = append(append(append(note, ", "...), pair[0].(string)...), ' ')
+			note = fmt.Append(note, value)
 		}
 	}
 	return strings.TrimPrefix(string(note), ", ")
@@ -328,31 +325,31 @@ func (seededReader) Read(p []byte) (int, error) {
 }
 
 type commandLine struct {
-	Op      string
-	Cluster int
-	Member  int
-	Seed    int
-	Arg     uint64
-	From    uint64
-	Body    int
+	Op      string `json:"op"`
+	Cluster int    `json:"cluster"`
+	Member  int    `json:"member"`
+	Seed    int    `json:"seed"`
+	Arg     uint64 `json:"arg"`
+	From    uint64 `json:"from"`
+	Body    int    `json:"body"`
 }
 
 type answerLine struct {
-	Sent []sentMessage
+	Sent []sentMessage `json:"sent"`
 	State
-	Acked   []uint64
-	Refused []uint64
-	Unknown []uint64
-	Reads   [][2]uint64
-	Jobs    []pendingJob
+	Acked   []uint64     `json:"acked,omitzero"`
+	Refused []uint64     `json:"refused,omitzero"`
+	Unknown []uint64     `json:"unknown,omitzero"`
+	Reads   [][2]uint64  `json:"reads,omitzero"`
+	Jobs    []pendingJob `json:"jobs,omitzero"`
 }
 
 // A sentMessage never leaves the process. quorate gets its position in the cluster's list as its body.
 type sentMessage struct {
-	To       uint64
-	Type     string
-	Note     string
-	Position int
+	To       uint64 `json:"to"`
+	Type     string `json:"type"`
+	Note     string `json:"note,omitzero"`
+	Position int    `json:"body"`
 }
 
 type storedMessage[M any] struct {
@@ -392,14 +389,15 @@ type hostedCluster[M any] struct {
 func (s *kitServer[M]) serve(t *testing.T) {
 	s.test = t
 	in, out := bufio.NewReaderSize(os.Stdin, 1<<16), bufio.NewWriterSize(os.Stdout, 1<<16)
+	encoder := jsontext.NewEncoder(out, jsontext.AllowInvalidUTF8(true), jsontext.AllowDuplicateNames(true))
 	for {
 		text, err := in.ReadSlice('\n')
 		if err != nil {
 			break
 		}
-		response := s.respond(parseCommand(string(text)))
-		_, err = out.Write(append(appendResponse(out.AvailableBuffer(), response), '\n'))
-		exitOnError(err)
+		var line commandLine
+		exitOnError(json.Unmarshal(text, &line))
+		exitOnError(json.MarshalEncode(encoder, s.respond(line)))
 		// Commands arrive in batches, and one write for all of their answers is faster.
 		if in.Buffered() == 0 {
 			exitOnError(out.Flush())
@@ -707,118 +705,6 @@ func (b *bubble) close(crash func()) {
 	})
 	close(b.tasks)
 	<-b.done
-}
-
-// parseCommand relies on the order of the fields, which the protocol fixes. Commands and answers are
-// converted by hand, because package json would take as long as a typical library does for its step.
-func parseCommand(text string) commandLine {
-	op, fields, _ := strings.Cut(strings.TrimPrefix(text, `{"op":"`), `"`)
-	next := func() (number int) {
-		_, fields, _ = strings.Cut(fields, ":")
-		for ; fields != "" && '0' <= fields[0] && fields[0] <= '9'; fields = fields[1:] {
-			number = 10*number + int(fields[0]-'0')
-		}
-		return number
-	}
-	return commandLine{Op: op, Cluster: next(), Member: next(), Seed: next(), Arg: uint64(next()), From: uint64(next()), Body: next()}
-}
-
-func appendResponse(line []byte, response any) []byte {
-	a, ok := response.(*answerLine)
-	if !ok {
-		return appendJSON(line, "", response)
-	}
-	line = append(line, `{"sent":[`...)
-	for i, message := range a.Sent {
-		if i > 0 {
-			line = append(line, ',')
-		}
-		line = appendNumber(line, `{"to":`, &message.To)
-		line = appendText(line, `,"type":`, message.Type)
-		line = appendText(line, `,"note":`, message.Note)
-		line = appendNumber(line, `,"body":`, new(uint64(message.Position)))
-		line = append(line, '}')
-	}
-	line = append(line, ']')
-	return append(appendEvents(appendState(line, a.State), a), '}')
-}
-
-func appendState(line []byte, s State) []byte {
-	if s.Applied == nil {
-		s.Applied = []uint64{}
-	}
-	line = appendList(line, `,"applied":`, s.Applied)
-	line = appendFlag(line, `,"leader":`, &s.Leader)
-	line = appendFlag(line, `,"candidate":`, s.Candidate)
-	line = appendNumber(line, `,"term":`, s.Term)
-	line = appendNumber(line, `,"vote":`, s.Vote)
-	line = appendList(line, `,"log":`, s.Log)
-	line = appendNumber(line, `,"first":`, s.First)
-	line = appendNumber(line, `,"commit":`, s.Commit)
-	line = appendList(line, `,"voters":`, s.Voters)
-	line = appendList(line, `,"outgoing":`, s.Outgoing)
-	line = appendList(line, `,"learners":`, s.Learners)
-	line = appendNumber(line, `,"votersIndex":`, s.VotersIndex)
-	if s.Stopped {
-		line = append(line, `,"stopped":true`...)
-	}
-	return appendText(line, `,"note":`, s.Note)
-}
-
-func appendEvents(line []byte, a *answerLine) []byte {
-	line = appendList(line, `,"acked":`, a.Acked)
-	line = appendList(line, `,"refused":`, a.Refused)
-	line = appendList(line, `,"unknown":`, a.Unknown)
-	if a.Reads != nil {
-		line = appendJSON(line, `,"reads":`, a.Reads)
-	}
-	if a.Jobs != nil {
-		line = appendJSON(line, `,"jobs":`, a.Jobs)
-	}
-	return line
-}
-
-// Like the next three functions, appendFlag leaves out a field that has no value.
-func appendFlag(line []byte, key string, flag *bool) []byte {
-	if flag == nil {
-		return line
-	}
-	return strconv.AppendBool(append(line, key...), *flag)
-}
-
-func appendNumber(line []byte, key string, number *uint64) []byte {
-	if number == nil {
-		return line
-	}
-	return strconv.AppendUint(append(line, key...), *number, 10)
-}
-
-func appendList(line []byte, key string, numbers []uint64) []byte {
-	if numbers == nil {
-		return line
-	}
-	line = append(append(line, key...), '[')
-	for i, number := range numbers {
-		if i > 0 {
-			line = append(line, ',')
-		}
-		line = strconv.AppendUint(line, number, 10)
-	}
-	return append(line, ']')
-}
-
-func appendText(line []byte, key, text string) []byte {
-	if text == "" {
-		return line
-	}
-	line, _ = jsontext.AppendQuote(append(line, key...), text) // Its error only says that it has replaced invalid UTF-8.
-	return line
-}
-
-func appendJSON(line []byte, key string, value any) []byte {
-	text, err := json.Marshal(value, jsontext.AllowInvalidUTF8(true))
-	exitOnError(err)
-	return append(append(line, key...), text...)
 }
 
 func exitOnError(err error) {

@@ -261,7 +261,8 @@ public final class Kit {
     private int post(int to, Message<M> message, Integer request) {
       int position = network.size();
       network.add(new Envelope<>(message.body, request));
-      report("sent", new Sent(to, message.type, message.note, position));
+      report(
+          "sent", Map.of("to", to, "type", message.type, "note", message.note, "body", position));
       return position;
     }
 
@@ -510,8 +511,6 @@ public final class Kit {
   /** For a reply, {@code request} is the position of its request, and otherwise null. */
   private record Envelope<M>(M body, Integer request) {}
 
-  private record Sent(int to, String type, String note, int position) {}
-
   private record PendingJob(Job job, CompletableFuture<Void> ended) {}
 
   private record Cluster<M>(
@@ -592,12 +591,6 @@ public final class Kit {
     return switch (value) {
       case null -> json.append("null");
       case Number _, Boolean _ -> json.append(value);
-      // quorate reads a message fastest if its fields have this order.
-      case Sent(int to, String type, String note, int position) -> {
-        appendQuoted(json.append("{\"to\":").append(to).append(",\"type\":"), type);
-        appendQuoted(json.append(",\"note\":"), note);
-        yield json.append(",\"body\":").append(position).append('}');
-      }
       case Collection<?> items -> {
         json.append('[');
         for (var item : items) appendJson(separate(json), item);

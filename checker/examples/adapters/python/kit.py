@@ -221,7 +221,7 @@ class Host[M]:
         """A message never leaves the process. quorate gets its position as its body."""
         position = len(self._network)
         self._network.append(_Envelope(message.body, request))
-        sent = {"to": to, "type": message.type, "note": message.note, "body": position}
+        sent = {"to": to, "type": message.type, "note": message.note or None, "body": position}
         self._events["sent"].append(sent)
         return position
 
