@@ -113,7 +113,7 @@ export interface Command {
 export const helloSchema = Type.Object({
   electionTicks: field(
     createRangeSchema(1, 10_000),
-    "Your _longest_ election timeout, in ticks. Choose a tick so short that the random timeouts spread over several. Members that time out in the same tick collide, which inflates the counts of elections",
+    "Your _longest_ election timeout, in ticks. Choose a tick so short that the random timeouts spread over several",
   ),
   network: field(
     networkSchema,
@@ -192,7 +192,7 @@ export const sentSchema = Type.Object({
   note: optional(textSchema, 'What the message says, such as `"term 3, index 7"`'),
 });
 
-export type SentMessage = InferReadonly<typeof sentSchema>;
+export type ReportedMessage = InferReadonly<typeof sentSchema>;
 
 export const jobSchema = Type.Object({
   id: field(countSchema, "A number that no other of its pending jobs has"),

@@ -13,7 +13,7 @@ import type {
 } from "#traces/render/timeline.ts";
 import { explainViolation } from "#traces/render/violation.ts";
 import { endSentence, truncate } from "#traces/util/format.ts";
-import { listGaps } from "./from-run.ts";
+import { listRecoveryGaps } from "./from-run.ts";
 import { placeSteps, stateAfter, type PlacedStep, type ShownRun } from "./steps.ts";
 
 const maxReasonLength = 200;
@@ -52,7 +52,7 @@ function listGapFacts(recovery: SavedRecovery, ending: TimelineStep): DatedInvol
     const member = String(id);
     return { member, step: ending, state: ending.after.get(member)!, text, indexes: [index] };
   };
-  const gaps = listGaps(recovery);
+  const gaps = listRecoveryGaps(recovery);
   const ofLeader = gaps.map(({ leader, lacks, index }) =>
     createFact(leader, index, `${lacks === "entry" ? "has" : "has committed"} entry ${index}`),
   );

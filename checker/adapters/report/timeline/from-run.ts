@@ -184,7 +184,7 @@ function createEnding(
   after: MemberStatesByName,
 ): TimelineStep {
   const { omittedSteps } = recovery;
-  const gaps = listGaps(recovery);
+  const gaps = listRecoveryGaps(recovery);
   const when =
     omittedSteps === 0
       ? "at the end"
@@ -211,7 +211,7 @@ function createEnding(
   };
 }
 
-export function listGaps({ finalStates, down }: SavedRecovery) {
+export function listRecoveryGaps({ finalStates, down }: SavedRecovery) {
   const states = finalStates.map(({ leader, term, first = 1, log, commit, voters }, i) => {
     const state = { isLeader: leader, term, log: log && { first, terms: log }, commit, voters };
     return [i + 1, state] as const;
