@@ -93,13 +93,9 @@ const onlyMeasured = [
   "unstable-not-truncated",
   "snapshot-matches-later-term",
   "old-append-rejected-8e6b989",
-  "late-snapshot-report-c2d6376",
-  "outgoing-voter-refuses-snapshot-a424e5b",
-  "learner-never-votes-abb533c",
-  "learner-read-unanswered-92bfec1",
-  "repeated-addition-stays-pending-141a265",
-  "forwarded-read-has-term-06b9fc9",
-  "prevote-granted-in-own-term-d4471b2",
+  "stable-despite-term-ee0757a",
+  "campaign-checks-first-entry-dd721e1",
+  "repeated-read-takes-old-acks-63903dd",
 ];
 
 for (const bug of difference(Object.keys(plantedBugs), onlyMeasured)) {

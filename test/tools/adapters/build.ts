@@ -4,6 +4,8 @@ import { execFileSync } from "node:child_process";
 import { chmodSync, cpSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 
+import { chunk } from "es-toolkit";
+
 import { repositoryRoot } from "#test/support/repository.ts";
 import { plantedBugs } from "./planted-bugs.ts";
 
@@ -52,15 +54,15 @@ function plantBugs(copy: string): void {
     const source = `package ${name}\n\nimport "os"\n\nvar bug = os.Getenv("BUG")\n`;
     writeFileSync(join(copy, folder, "bug.go"), source);
   }
-  for (const [name, [file, find, replacement]] of Object.entries(plantedBugs)) {
+  for (const [name, [file, ...edits]] of Object.entries(plantedBugs)) {
     const path = join(copy, file);
-    const text = readFileSync(path, "utf8");
-    // A second place may be in the code of an earlier bug, where this one would never run.
-    if (text.split(find).length !== 2)
-      throw new Error(`${name}: expected one place in ${file} with ${find}`);
-    writeFileSync(
-      path,
-      text.replace(find, replacement.replaceAll(/\bON\b/g, `(bug == "${name}")`)),
-    );
+    let text = readFileSync(path, "utf8");
+    for (const [find, replacement] of chunk(edits, 2)) {
+      // A second place may be in the code of an earlier bug, where this one would never run.
+      if (text.split(find!).length !== 2)
+        throw new Error(`${name}: expected one place in ${file} with ${find}`);
+      text = text.replace(find!, replacement!.replaceAll(/\bON\b/g, `(bug == "${name}")`));
+    }
+    writeFileSync(path, text);
   }
 }

@@ -35,6 +35,23 @@ export const undoneOpenraftFixes: readonly UndoneFix[] = [
     place: "self.effective.is_campaigner(id) ||",
     effect: "return self.effective.is_campaigner(id);",
   },
+  {
+    // After a restart or a change of leader, a follower never answers a snapshot that it does not need.
+    name: "needless-snapshot-unanswered-748e45575",
+    violates: "EventuallyRecovers",
+    file: "src/engine/handler/following_handler/mod.rs",
+    place:
+      "let previous = self.state.accept_log_io(io_id.clone());\n\n            // The committed prefix",
+    effect: "return Some(Condition::IOFlushed { io_id });",
+  },
+  {
+    // A leader refuses writes until somebody else wins an election, even if nobody can.
+    name: "transfer-has-no-deadline-58074a3e9",
+    violates: "EventuallyRecovers",
+    file: "src/proposer/leader.rs",
+    place: "let (_to, deadline) = self.transfer_to.as_ref()?;",
+    effect: "return None;",
+  },
 ];
 
 /** A build takes minutes, so its dependencies are kept. */

@@ -4,8 +4,8 @@
  * undoes that fix. Only the two stale reads are in v3.7.0 itself, and the copy has them only if they are on.
  */
 
-/** Replaces the one occurrence of `find`. In `replacement`, `$&` is that text, and ON tests whether the bug is on. */
-type Edit = readonly [file: string, find: string, replacement: string];
+/** Replaces the one occurrence of `find`. In `replacement`, `$&` is that text, and ON tests whether the bug is on. Further pairs may follow. */
+type Edit = readonly [file: string, find: string, replacement: string, ...more: string[]];
 
 // prettier-ignore
 export const plantedBugs: Readonly<Record<string, Edit>> = {
@@ -143,4 +143,13 @@ export const plantedBugs: Readonly<Record<string, Edit>> = {
   "bytes-survive-probe-e419ba5": ["tracker/inflights.go", "in.bytes = 0", "if !ON { $& }"],
   "learner-never-votes-abb533c": ["raft.go", "case pb.MsgVote, pb.MsgPreVote:", "$& if ON && r.isLearner { return nil }"],
   "learner-read-unanswered-92bfec1": ["raft.go", "if resp := r.responseToReadIndexReq(m, r.raftLog.committed); resp.GetTo() != None {\n\t\t\t\tr.send", "if ON { m.From = nil }; $&"],
+  "repeated-read-takes-old-acks-63903dd": ["read_only.go", "unconfirmedReadPosition := ", "if ON { return ro.unconfirmedReads[len(ro.unconfirmedReads)-1].req.Entries[0].Data }; $&",
+    "func (ro *readOnly) recvAck(from uint64, ctx []byte) {", "$& if ON { for i, read := range ro.unconfirmedReads { if string(read.req.Entries[0].Data) == string(ctx) { ro.acks[from] = max(ro.acks[from], ro.confirmedReads+uint64(i)+1) } }; return }",
+    "func (ro *readOnly) addRequest(commitIndex uint64, req *pb.Message) {", "$& if ON { for _, read := range ro.unconfirmedReads { if string(read.req.Entries[0].Data) == string(req.Entries[0].Data) { return } } }"],
+  "learners-reported-as-voters-10f7109": ["raft.go", "return r.switchToConfig(cfg, trk)", "if ON { cs := r.switchToConfig(cfg, trk); cs.Voters, cs.Learners = slices.Sorted(slices.Values(slices.Concat(cs.Voters, cs.Learners))), nil; return cs }; $&"],
+  "precandidate-keeps-refusals-8edd37a": ["raft.go", "r.step = stepCandidate\n\tr.trk.ResetVotes()", "r.step = stepCandidate; if !ON { r.trk.ResetVotes() }"],
+  "campaign-checks-first-entry-dd721e1": ["raft.go", "pageSize := r.raftLog.maxApplyingEntsSize", "if ON { seen, _ := r.raftLog.entries(lo, entryEncodingSize(hi-lo)); hi = min(hi, lo+uint64(len(seen))) }; $&"],
+  "own-read-unanswered-9392e5d": ["raft.go", "if req.GetFrom() == None || req.GetFrom() == r.id {", "$& if ON { return &pb.Message{} }"],
+  "leaderless-proposal-panics-369985f": ["raft.go", "func stepFollower(r *raft, m *pb.Message) error {", "$& if ON && m.GetType() == pb.MsgProp && r.lead == None { panic(\"no leader\") }",
+    "func stepCandidate(r *raft, m *pb.Message) error {", "$& if ON && m.GetType() == pb.MsgProp { panic(\"no leader\") }"],
 };
