@@ -108,10 +108,35 @@ export async function trySavedRun(saved: SavedRun, options: SavedRunOptions): Pr
   return trial;
 }
 
-async function repeatSteps(saved: SavedRun, options: SavedRunOptions, trial: Trial): Promise<void> {
+/**
+ * Tests whether a known failure has lapsed, because its steps no longer show it. It would otherwise hide each new
+ * bug with its property. A panic hides no other, and a failure that came only now and then may merely stay away.
+ */
+export async function hasLapsed(saved: SavedRun, options: SavedRunOptions): Promise<boolean> {
+  const { property, replays } = saved;
+  const isSteady = replays.count > 0 && replays.reproduced === replays.count;
+  if (property === "NoPanic" || !isSteady || options.skip.includes(property)) return false;
+
+  const trial: Replayed = { hello: null, runs: [] };
+  try {
+    await repeatSteps(saved, { ...options, waitsForDebugger: false }, trial);
+  } catch (error) {
+    if (error instanceof LimitReachedError) return false;
+    throw error;
+  }
+  return trial.runs.every(({ violation }) => violation === undefined);
+}
+
+type Replayed = Pick<Trial, "hello" | "runs">;
+
+async function repeatSteps(
+  saved: SavedRun,
+  options: SavedRunOptions,
+  trial: Replayed,
+): Promise<void> {
   options.limits.throwIfReached();
   // One process serves all of this, so that a debugger has to attach only once.
-  await using pool = new AdapterPool({ ...options, waitsForDebugger: saved.variety !== "hang" });
+  await using pool = new AdapterPool({ waitsForDebugger: saved.variety !== "hang", ...options });
   const hello = (trial.hello = await pool.greet());
   rejectMissingOps(saved, hello);
 

@@ -7,7 +7,8 @@ import { join } from "node:path";
 import { attempt } from "es-toolkit";
 
 import { violationOf, type Failure } from "#checker/adapters/failures/investigate.ts";
-import { readSavedFiles } from "#checker/adapters/failures/saved-files.ts";
+import { readSavedFiles, type SavedFile } from "#checker/adapters/failures/saved-files.ts";
+import { hasLapsed } from "#checker/adapters/replay/replay-saved.ts";
 import type { SavedRun } from "#checker/adapters/failures/saved-run.ts";
 import { maxLanes } from "#checker/adapters/protocol/pool.ts";
 import { maxMembers } from "#checker/adapters/protocol/schema.ts";
@@ -76,7 +77,7 @@ export function runTestCommand(
       else if (error !== null) throw error as Error;
       announce(failure, stage, files?.paths.get(failure), progress);
     };
-    const options = { ...given, onFailure };
+    const options = { ...given, known: await selectOpenFailures(given, note), onFailure };
     // A job that is killed prints no screen.
     if (given.seed !== (flags.seed ?? 1)) progress.print(`Searching with --seed ${given.seed}`);
     const result = await searchAdapter(options).finally(progress.done);
@@ -98,6 +99,22 @@ export function runTestCommand(
     }
     return exitCodes[report.answer];
   });
+}
+
+/** Leaves out the known failures that are gone, and says so. */
+async function selectOpenFailures(
+  options: Omit<SearchOptions, "onFailure">,
+  note: CommandContext["note"],
+): Promise<SavedFile[]> {
+  const open: SavedFile[] = [];
+  for (const file of options.known ?? []) {
+    if (await hasLapsed(file.saved, { ...options, shrinks: false }))
+      note(
+        `${file.path} no longer fails, so it excuses nothing. If its bug is fixed, move it out of --known.`,
+      );
+    else open.push(file);
+  }
+  return open;
 }
 
 function readSearchFlags(flags: TestFlags) {

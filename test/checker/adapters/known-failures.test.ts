@@ -9,11 +9,12 @@ import { identifySavedFailure, matchesKey } from "#checker/adapters/failures/ide
 import type { SavedRun } from "#checker/adapters/failures/saved-run.ts";
 import { hideArguments } from "#checker/adapters/protocol/hide-arguments.ts";
 import { readLastWords, readPanic } from "#checker/adapters/protocol/last-words.ts";
+import type { TestReport } from "#checker/adapters/report/schema.ts";
 import { describePanic } from "#checker/adapters/run/panics.ts";
 import { runWithoutDefaults } from "#test/checker/cli/in-process.ts";
 import { slowTest } from "#test/support/suite.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
-import { searchToy, searchWithAdapter, soloCommand, testAdapter, unwrap } from "./toy.ts";
+import { searchToy, searchWithAdapter, soloCommand, testAdapter, testToy, unwrap } from "./toy.ts";
 
 const traceback = (line: string, error: string) =>
   `Traceback (most recent call last):\n  File "a.py", line 9, in ${line}\n    pass\n${error}`;
@@ -138,6 +139,22 @@ slowTest("a known panic is counted, and hides no other", async (context) => {
   writeFileSync(join(known, "damaged.json"), '{"format": "quorate-run", ');
   expect((await testAdapter("--known", soloCommand("old-bug"), known)).err).toContain(
     "damaged.json",
+  );
+});
+
+slowTest("a known failure that is fixed hides no new bug with its property", async (context) => {
+  const known = createTempDirectory(context);
+  const old = await searchToy("--first --out", ["ignores-logs"], known);
+  expect(old.failures).toMatchObject([{ property: "LeaderCompleteness" }]);
+
+  const options = "--json --steps 5000 --skip CommittedOnMajority --known";
+  const open = await testToy(options, ["ignores-logs"], known);
+  expect(JSON.parse(open.out)).toMatchObject({ known: [{ property: "LeaderCompleteness" }] });
+
+  const { out, err } = await testToy(options, ["forgets-log"], known);
+  expect(err).toContain("LeaderCompleteness.json no longer fails");
+  expect((JSON.parse(out) as TestReport).failures).toContainEqual(
+    expect.objectContaining({ property: "LeaderCompleteness" }),
   );
 });
 
