@@ -65,7 +65,9 @@ extendedTest("a short search of the library as released finds no violation", asy
 extendedTest.for(undoneOpenraftFixes)(
   "the default search finds $name",
   async ({ name, violates }, context) => {
-    const options = { seed: getTestSeed(context), steps: 1_000_000 };
+    // A bug that breaks safety can also leave a cluster stuck, and the search stops at whichever comes first.
+    const skip = violates === "EventuallyRecovers" ? [] : (["EventuallyRecovers"] as const);
+    const options = { seed: getTestSeed(context), steps: 1_000_000, skip };
     const { failures } = await searchCommand(["env", `BUG=${name}`, build()], options);
     const confirmed = failures.filter(isConfirmed);
     expect(confirmed.map(({ run }) => run.violation!.property)).toStrictEqual([violates]);
