@@ -93,10 +93,12 @@ const onlyMeasured = [
   "unstable-not-truncated",
   "snapshot-matches-later-term",
   "old-append-rejected-8e6b989",
-  "stable-despite-term-ee0757a",
   "campaign-checks-first-entry-dd721e1",
   "repeated-read-takes-old-acks-63903dd",
 ];
+
+/** A million steps find this with about half of the seeds. */
+const stepsByBug: Record<string, number> = { "stable-despite-term-ee0757a": 3_000_000 };
 
 for (const bug of difference(Object.keys(plantedBugs), onlyMeasured)) {
   const define = oneOfEachKind.includes(bug) ? test : extendedTest;
@@ -104,7 +106,7 @@ for (const bug of difference(Object.keys(plantedBugs), onlyMeasured)) {
     vi.stubEnv("BUG", bug);
     const { failures } = await searchCommand([planted], {
       seed: getTestSeed(context),
-      steps: 1_000_000,
+      steps: stepsByBug[bug] ?? 1_000_000,
     });
     expect(failures.some(isConfirmed)).toBe(true);
   });
