@@ -10,7 +10,7 @@
  * The result has no words. ../wording/ turns it into statements.
  */
 
-import { partition } from "es-toolkit";
+import { difference } from "es-toolkit";
 
 import type { LogHistory } from "#checker/incident/logs/history/history.ts";
 import { resolveTimers, type TimerOptions } from "#checker/incident/logs/history/timers.ts";
@@ -60,7 +60,9 @@ export function analyzeLogs(history: LogHistory, options: AnalysisOptions = {}):
   const isFiltered = hasHolesEverywhere(history);
   const apparent = isFiltered ? [] : joinAcrossHoles(findOutages(logs), logs);
   const parts = new Map(apparent.map((each) => [each, keepCertainPart(each, apparent, logs)]));
-  const [withheld, kept] = partition(apparent, (each) => parts.get(each) === null);
+  const certain = apparent.filter((each) => parts.get(each) !== null);
+  const kept = wouldMislead(certain, apparent, logs) ? [] : certain;
+  const withheld = difference(apparent, kept);
   const outages = kept.map((each) => parts.get(each)!);
 
   const isIncomplete = isFiltered || logs.holes.length > 0;
@@ -92,6 +94,15 @@ export function analyzeLogs(history: LogHistory, options: AnalysisOptions = {}):
     longerStalls,
   };
 }
+
+/** The trouble of single members must not stand in for a worse outage of the cluster that a hole withholds. */
+const wouldMislead = (
+  certain: readonly ExplainedOutage[],
+  apparent: readonly ExplainedOutage[],
+  logs: Logs,
+): boolean =>
+  !certain.some(({ isClusterWide }) => isClusterWide) &&
+  chooseOutage(apparent, logs)?.isClusterWide === true;
 
 const leavesNoLeader = ({ isOngoing, isClusterWide, cause }: ExplainedOutage): boolean =>
   isOngoing && (isClusterWide || cause.kind === "noQuorum");

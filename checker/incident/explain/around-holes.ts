@@ -11,7 +11,7 @@
  */
 
 import { isVacancy, toClusterOutage } from "./cluster-outages.ts";
-import { isKind, lacksLeader, leaderOf, sliceByTime } from "./facts.ts";
+import { isKind, lacksLeader, leaderOf, selectFacts, sliceByTime } from "./facts.ts";
 import type { Hole } from "./holes.ts";
 import type { Logs } from "./logs.ts";
 import { findBeginning, listFactsIn, maxQuietTimeouts, type Outage } from "./outage.ts";
@@ -80,6 +80,13 @@ export function keepCertainPart(
     { ...part, isClusterWide, isOngoing: false, lastBeyondHole: outage.last },
     logs,
   );
+}
+
+/** Tests whether lines name a leader before an outage, and one of a later term at its end. No hole refutes that. */
+export function endsInLaterTerm({ trigger, last }: Outage, { facts }: Logs): boolean {
+  if (!isKind(last, "elected", "follows")) return false;
+  const before = selectFacts(sliceByTime(facts, 0, trigger.timeMs), "elected", "follows").at(-1);
+  return before !== undefined && before.term < last.term;
 }
 
 function findNearbyHole(outage: Outage, logs: Logs): Hole | undefined {

@@ -1,5 +1,7 @@
 /** A position in one member's election and restart lines, while the logs are split into episodes. */
 
+import { omit } from "es-toolkit";
+
 import type { MemberHistory } from "#checker/incident/logs/history/history.ts";
 import { noMemberId } from "#checker/incident/logs/history/identifiers.ts";
 import { namesResponder } from "#checker/incident/logs/history/versions.ts";
@@ -96,6 +98,11 @@ export class MemberCursor {
   readRestartThatBeginsEpisode(restart: Restart): void {
     this.#skipRestart(restart);
     this.#part = { stateBefore: this.#state, lines: [], restartLines: restart };
+  }
+
+  /** A missing line may have named a leader, so the member is no longer known to have none. */
+  passHole(): void {
+    if (this.#state.lead === noMemberId) this.#state = omit(this.#state, ["lead"]);
   }
 
   beginEpisode(): void {

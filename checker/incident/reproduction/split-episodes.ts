@@ -30,6 +30,8 @@ interface OrderedLogs {
   readonly history: LogHistory;
   readonly order: CausallyOrderedEvents;
   readonly electionMs: number;
+  /** By when, and in whose logs, lines are known to be missing. */
+  readonly holes: readonly { readonly members: readonly string[]; readonly endMs: number }[];
   /** Returns the IDs of the voters at a time, or null if no log lists them. */
   readonly listVoters: (timeMs: number) => readonly string[] | null;
 }
@@ -77,7 +79,13 @@ class EpisodeSplitter {
   split(): LogEpisode[] {
     const quietMs = Math.max(minQuietMs, 2 * this.#logs.electionMs);
     let previousMs: number | null = null;
-    for (const { line, position, ms } of this.#logs.order.all) {
+    const holes = this.#logs.holes.toSorted((a, b) => b.endMs - a.endMs);
+    for (const { line, position, ms, timeMs } of this.#logs.order.all) {
+      while (holes.length > 0 && holes.at(-1)!.endMs <= timeMs) {
+        const { members } = holes.pop()!;
+        for (const cursor of this.#cursors) if (members.includes(cursor.name)) cursor.passHole();
+      }
+
       const cursor = this.#cursors.find(({ nextLine }) => nextLine?.line === line);
       if (cursor?.nextLine === undefined) continue;
 
@@ -121,16 +129,15 @@ class EpisodeSplitter {
 
   /** The strict test, before a disruption. */
   #wasAtRest(wasQuiet: boolean): boolean {
-    // An excerpt need not name the leader, but members without one would not have been quiet.
-    const isLeaderUnnamed = this.#cursors.every(({ state }) => state.lead === undefined);
-    if (wasQuiet && isLeaderUnnamed) return true;
-
     const states = this.#cursors.map(({ state }) => state);
     const latestTerm = Math.max(
       ...states.map((state) => (followedLeaderOf(state) ? (state.term ?? 0) : 0)),
     );
     // A member whose process logs no further lines may have stopped, and need not agree.
-    const running = this.#cursors.filter((cursor) => cursor.classifyNext() === "lines");
+    const running = this.#cursors
+      .filter((cursor) => cursor.classifyNext() === "lines")
+      // An excerpt or a hole may leave the leader unnamed, but members without one would not have been quiet.
+      .filter(({ state }) => !wasQuiet || state.lead !== undefined);
     return running.every(
       ({ state }) =>
         followedLeaderOf(state) !== null &&

@@ -22,6 +22,7 @@ import type {
   RaftLogLine,
   ServerLogEvent,
 } from "#checker/incident/logs/history/history.ts";
+import { readReceipt } from "#checker/incident/logs/history/message-edges.ts";
 import {
   findUnloggedMessage,
   listTermJumps,
@@ -87,8 +88,12 @@ export function listMissingLines(history: LogHistory): Statement[] {
     );
 
   const unsent = findUnloggedMessage(members);
-  if (unsent !== undefined)
-    gaps.push(citeLines("The log of this message's sender ends too early.", [unsent]));
+  if (unsent !== undefined) {
+    const { from, term } = readReceipt(unsent.parsed)!;
+    const { name } = members.find(({ id }) => id === from)!;
+    const text = `The log of ${name} lacks term ${term}, in which it sent this message.`;
+    gaps.push(citeLines(text, [unsent]));
+  }
   return gaps;
 }
 

@@ -21,7 +21,7 @@ export function describeMatch(result: MatchResult): Statement {
       return citeLines(describeMatchedLines(result), []);
     case "notSought":
       return citeLines(
-        "No trace was sought. The search covers only elections among members that have run before.",
+        "No trace was sought. The search needs an election, and earlier lines that show the members agreeing on a leader.",
         [],
       );
     case "unsupportedSize":

@@ -41,6 +41,11 @@ import type { Fragment, Line, LossSink } from "./unwrap/sink.ts";
 const maxProblems = 20;
 const maxWarnings = 3;
 
+/** Matches how a line begins before etcd 3.4, as in `2017-03-13 05:51:09.200992 I | `. */
+const capnslogPrefix = String.raw`\d{4}-\d\d-\d\d \d\d:\d\d:\d\d\.\d{6} [CEWNIDT] \| `;
+const capnslogLine = new RegExp(`^${capnslogPrefix}`);
+const lostLineBreak = new RegExp(String.raw`(?<=[\w\])])(?=${capnslogPrefix})`);
+
 export class LineParser implements LossSink {
   readonly file: FilePath;
   readonly partialLines = new PartialLines("that could be read only in part");
@@ -65,7 +70,14 @@ export class LineParser implements LossSink {
     this.#records = records;
   }
 
-  add({ text, number: line, end }: Line): void {
+  add(line: Line): void {
+    // A line that has lost its line break may have lost more, like the last one of a file.
+    const texts = capnslogLine.test(line.text) ? line.text.split(lostLineBreak) : [line.text];
+    for (const [i, text] of texts.entries())
+      this.#addLine({ ...line, text, end: i < texts.length - 1 ? "endOfFile" : line.end });
+  }
+
+  #addLine({ text, number: line, end }: Line): void {
     this.#latest = { line, entry: line === this.#latest.line ? this.#latest.entry + 1 : 0 };
     if (isUnfinishedEntry(text)) {
       this.addCutLine({ text, number: line });

@@ -7,8 +7,20 @@ import { gunzipSync } from "node:zlib";
 import { range } from "es-toolkit";
 import { expect, test } from "vitest";
 
-import { explainLogs } from "#test/checker/incident/helpers.ts";
-import { campaign, stop, writeLogs } from "#test/checker/incident/script.ts";
+import {
+  explainLogs,
+  listEpisodes,
+  readLogHistoryOrThrow,
+} from "#test/checker/incident/helpers.ts";
+import {
+  bootstrap,
+  campaign,
+  depose,
+  elect,
+  hear,
+  stop,
+  writeLogs,
+} from "#test/checker/incident/script.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
 import { extendedTest } from "#test/support/suite.ts";
 
@@ -42,6 +54,70 @@ test("a cut line that begins the outage leaves no other cause in its place", asy
   const { outages, gaps } = await explainLines(cutLine(57));
   expect(outages).toEqual([]);
   expect(gaps.at(-1)!.text).toMatch(/^There are signs of an outage/);
+});
+
+test("a count that leaves out an undecided round is a lower bound", async () => {
+  const { story } = await explainLines(incident.with(297, incident[297]!.replace(/159/, "15")));
+  expect(story.at(-1)!.text).toContain("mn-1 lost at least 2 elections");
+});
+
+const damage = (logs: ReturnType<typeof writeLogs>, file: string, from: RegExp, to: string) =>
+  logs.map(({ name, text }) => ({ name, text: name === file ? text.replace(from, to) : text }));
+
+/** c is cut off, and then deposes a. */
+const rejoin = writeLogs(
+  ...bootstrap,
+  campaign(10, "c", 3),
+  [30, "a", depose("c", 2, 3)],
+  campaign(31, "a", 4),
+  [31.01, "b", hear("MsgVote", "a", 2, 4)],
+  ...elect(34, "b", 5, "a"),
+);
+
+test.for([
+  ["the reason", /(message with hig).*/],
+  ["the loss of the leader", /(lost lea).*/],
+] as const)("a step-down with %s cut is not replaced by a member's outage", async ([, cut]) => {
+  const { title, outages } = await explainLogs(damage(rejoin, "a.log", cut, "$1"));
+  expect(title).toContain("a leader lost its office, but");
+  expect(outages).toEqual([]);
+});
+
+test("two whole lines without a line break between them lose nothing", async () => {
+  const { title, gaps } = await explainLogs(damage(rejoin, "a.log", /(\[term: 3\])\n/, "$1"));
+  const whole = await explainLogs(rejoin);
+  expect([title, gaps.length]).toEqual([whole.title, whole.gaps.length]);
+});
+
+test("a term that is cut before a lost line break is not believed", async () => {
+  const logs = writeLogs(...bootstrap, ...elect(10, "b", 21, "a", "c"), [20, "b", stop]);
+  const { sources } = await readLogHistoryOrThrow(
+    ...damage(logs, "b.log", /(became leader at term 2)1\n/, "$1"),
+  );
+  expect(sources.flatMap(({ cutLines }) => cutLines)).toHaveLength(1);
+});
+
+test("a cut line in the first election does not keep a later one from the search", async () => {
+  const logs = writeLogs(...bootstrap, ...elect(30, "b", 3, "a", "c"));
+  const history = await readLogHistoryOrThrow(...damage(logs, "c.log", /(elected lea).*/, "$1"));
+  expect(listEpisodes(history)).toHaveLength(1);
+});
+
+test("the log that lacks an election is named, and no other is asked for", async () => {
+  const logs = writeLogs(
+    ...bootstrap,
+    [10, "c", hear("MsgVote", "b", 2, 3)],
+    [
+      10.1,
+      "c",
+      ["raft.node: $ lost leader $a at term 3", "raft.node: $ elected leader $b at term 3"],
+    ],
+    [14, "b", ["peer $a became inactive"]],
+  );
+  const { gaps, circumstances, explained } = await explainLogs(logs);
+  expect(gaps[0]!.text).toBe("The log of b lacks term 3, in which it sent this message.");
+  expect(explained).toBe(0);
+  expect(circumstances.map(({ text }) => text).join(" ")).not.toContain("log of a");
 });
 
 test("a last line that is cut costs only that line", async () => {

@@ -117,7 +117,7 @@ test.for<[string, object, RegExp]>([
         createMember("b", ["higherTerm", { from: "a", type: "MsgVote", messageTerm: 3 }]),
       ],
     },
-    /ends too early\. \[higherTerm\]$/,
+    /^The log of member-a lacks term 3, in which it sent this message\. \[higherTerm\]$/,
   ],
 ])("missing lines: %s", ([, fields, expected]) => {
   expect(showMissingLines(fields)).toMatch(expected);
