@@ -97,7 +97,7 @@ const onlyMeasured = [
   "repeated-read-takes-old-acks-63903dd",
 ];
 
-/** A million steps find this with about half of the seeds. */
+/** A million steps find this with some seeds, but the default seed needs 1.7 million. */
 const stepsByBug: Record<string, number> = { "stable-despite-term-ee0757a": 3_000_000 };
 
 for (const bug of difference(Object.keys(plantedBugs), onlyMeasured)) {
