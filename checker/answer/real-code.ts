@@ -17,6 +17,10 @@ interface ReplayedFailure {
 
 export const isConfirmed = ({ replays }: ReplayedFailure): boolean => replays.reproduced > 0;
 
+/** A failure that came back only now and then may well stay away ten times. */
+export const isRare = ({ replays }: ReplayedFailure): boolean =>
+  2 * replays.reproduced < replays.count;
+
 export const decideFailure = (failure: ReplayedFailure): "violated" | "unknown" =>
   isConfirmed(failure) ? "violated" : "unknown";
 
@@ -58,6 +62,8 @@ interface Absence {
   readonly replays: ReplayCounts;
   /** Whether the cluster is still stuck, in a way that the user or the adapter excuses. */
   readonly isExcused: boolean;
+  /** Whether a replay has ended without a judgment of its recovery. */
+  readonly isAbandoned: boolean;
   /** What the search near the saved run has found. */
   readonly nearby: readonly ReplayedFailure[];
   /** Whether that search was ended early, or has left a recovery unfinished. */
@@ -81,14 +87,14 @@ interface Detour {
 
 /** A failure is gone only if the replay has reached the situation in which the library used to go wrong. */
 export function judgeAbsence(absence: Absence): ReplayOutcome {
-  const { replays, nearby, detour } = absence;
+  const { nearby, detour } = absence;
   if (nearby.length > 0) return nearby.some(isConfirmed) ? "failedNearby" : "suspectedNearby";
   if (absence.isExcused) return "excused";
+  if (absence.isAbandoned) return "abandoned";
   if (absence.isCutShort) return "stopped";
   if (detour !== null && !mayBeTheFix(detour)) return "strayed";
   if (!absence.isChecked) return "notChecked";
-  // A failure that came back only now and then may well stay away ten times.
-  return 2 * replays.reproduced < replays.count ? "rare" : "gone";
+  return isRare(absence) ? "rare" : "gone";
 }
 
 const mayBeTheFix = ({ isReaction, isLastStep, isRestart, isSelective }: Detour): boolean =>
@@ -106,6 +112,7 @@ export const replayVerdicts = {
   rare: "unknown",
   stopped: "unknown",
   excused: "unknown",
+  abandoned: "unknown",
   notChecked: "unknown",
   skipped: "unknown",
 } as const satisfies Record<string, Verdict>;

@@ -35,7 +35,12 @@ import type { Run } from "#checker/adapters/run/run.ts";
 import type { Schedule } from "#checker/adapters/run/schedule.ts";
 import { removableNames, type RemovableName } from "#checker/adapters/search/permission.ts";
 import { searchAdapter, type SearchOptions } from "#checker/adapters/search/search.ts";
-import { isConfirmed, judgeAbsence, type ReplayOutcome } from "#checker/answer/real-code.ts";
+import {
+  isConfirmed,
+  isRare,
+  judgeAbsence,
+  type ReplayOutcome,
+} from "#checker/answer/real-code.ts";
 import { LimitReachedError } from "#checker/core/explore/limits.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { Neighborhood } from "./neighborhood.ts";
@@ -113,8 +118,8 @@ export async function trySavedRun(saved: SavedRun, options: SavedRunOptions): Pr
  * bug with its property. A panic hides no other, and a failure that came only now and then may merely stay away.
  */
 export async function hasLapsed(saved: SavedRun, options: SavedRunOptions): Promise<boolean> {
-  const { property, replays } = saved;
-  const isSteady = replays.count > 0 && replays.reproduced === replays.count;
+  const { property } = saved;
+  const isSteady = isConfirmed(saved) && !isRare(saved);
   if (property === "NoPanic" || !isSteady || options.skip.includes(property)) return false;
 
   const trial: Replayed = { hello: null, runs: [] };
@@ -243,6 +248,7 @@ async function examineAbsence(
   trial.outcome = judgeAbsence({
     replays: saved.replays,
     isExcused: trial.runs.some(({ recovery }) => recovery?.isExcused),
+    isAbandoned: trial.runs.some(({ recovery }) => recovery?.isAbandoned),
     nearby: result.failures,
     isCutShort: result.earlyEnd !== null || result.hasCutRecovery,
     isChecked: trial.omission === null,

@@ -75,6 +75,8 @@ function describeFinding(saved: SavedRun, trial: Trial): string {
       return `${absence}, but a limit, an interruption or a hang has ended the search near them.`;
     case "excused":
       return `The cluster is still stuck, in a way that --skip or the adapter's "limits" excuse.`;
+    case "abandoned":
+      return "The recovery can no longer be judged, since a change of members may have cost the quorum.";
     case "notChecked":
       return `${property} was not checked, ${trial.omission!}.`;
     case "skipped":

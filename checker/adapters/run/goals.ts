@@ -48,7 +48,7 @@ export async function reachGoal(cluster: CalmCluster, goal: RunGoal): Promise<bo
   const client = new Client(cluster, goal);
   let ledAt = -Infinity;
   for (; cluster.now < end && cluster.floodedTicks < lastFlood; await cluster.tick()) {
-    if (cluster.mayLackQuorum) return false;
+    if (cluster.abandonWithoutQuorum()) return false;
     if (cluster.leader === 0) continue;
     if (goal.isReached()) return true;
     ledAt = cluster.now;

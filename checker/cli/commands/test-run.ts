@@ -7,7 +7,7 @@ import { join } from "node:path";
 import { attempt } from "es-toolkit";
 
 import { violationOf, type Failure } from "#checker/adapters/failures/investigate.ts";
-import { readSavedFiles, type SavedFile } from "#checker/adapters/failures/saved-files.ts";
+import { readSavedFiles } from "#checker/adapters/failures/saved-files.ts";
 import { hasLapsed } from "#checker/adapters/replay/replay-saved.ts";
 import type { SavedRun } from "#checker/adapters/failures/saved-run.ts";
 import { maxLanes } from "#checker/adapters/protocol/pool.ts";
@@ -77,19 +77,17 @@ export function runTestCommand(
       else if (error !== null) throw error as Error;
       announce(failure, stage, files?.paths.get(failure), progress);
     };
-    const options = { ...given, known: await selectOpenFailures(given, note), onFailure };
+    const lapsed = await listLapsedFiles(given);
+    const known = given.known.filter(({ path }) => !lapsed.includes(path));
+    const options = { ...given, known, onFailure };
     // A job that is killed prints no screen.
     if (given.seed !== (flags.seed ?? 1)) progress.print(`Searching with --seed ${given.seed}`);
     const result = await searchAdapter(options).finally(progress.done);
 
     files?.dropCopies();
     const seconds = (performance.now() - startMs) / 1000;
-    const report = buildTestReport(
-      result,
-      options,
-      files ?? { paths: new Map(), earlier: [] },
-      seconds,
-    );
+    const { paths = new Map<Failure, string>(), earlier = [] } = files ?? {};
+    const report = buildTestReport(result, options, { paths, earlier, lapsed }, seconds);
     const runs = sortFailures(result.failures).map(toSavedRun);
     let savedPage;
     try {
@@ -101,20 +99,11 @@ export function runTestCommand(
   });
 }
 
-/** Leaves out the known failures that are gone, and says so. */
-async function selectOpenFailures(
-  options: Omit<SearchOptions, "onFailure">,
-  note: CommandContext["note"],
-): Promise<SavedFile[]> {
-  const open: SavedFile[] = [];
-  for (const file of options.known ?? []) {
-    if (await hasLapsed(file.saved, { ...options, shrinks: false }))
-      note(
-        `${file.path} no longer fails, so it excuses nothing. If its bug is fixed, move it out of --known.`,
-      );
-    else open.push(file);
-  }
-  return open;
+async function listLapsedFiles(options: Omit<SearchOptions, "onFailure">): Promise<string[]> {
+  const lapsed: string[] = [];
+  for (const { path, saved } of options.known ?? [])
+    if (await hasLapsed(saved, { ...options, shrinks: false })) lapsed.push(path);
+  return lapsed;
 }
 
 function readSearchFlags(flags: TestFlags) {

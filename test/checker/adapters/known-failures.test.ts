@@ -10,6 +10,7 @@ import type { SavedRun } from "#checker/adapters/failures/saved-run.ts";
 import { hideArguments } from "#checker/adapters/protocol/hide-arguments.ts";
 import { readLastWords, readPanic } from "#checker/adapters/protocol/last-words.ts";
 import type { TestReport } from "#checker/adapters/report/schema.ts";
+import { listCoverage } from "#checker/adapters/report/wording.ts";
 import { describePanic } from "#checker/adapters/run/panics.ts";
 import { runWithoutDefaults } from "#test/checker/cli/in-process.ts";
 import { slowTest } from "#test/support/suite.ts";
@@ -151,9 +152,11 @@ slowTest("a known failure that is fixed hides no new bug with its property", asy
   const open = await testToy(options, ["ignores-logs"], known);
   expect(JSON.parse(open.out)).toMatchObject({ known: [{ property: "LeaderCompleteness" }] });
 
-  const { out, err } = await testToy(options, ["forgets-log"], known);
-  expect(err).toContain("LeaderCompleteness.json no longer fails");
-  expect((JSON.parse(out) as TestReport).failures).toContainEqual(
+  const { out } = await testToy(options, ["forgets-log"], known);
+  const report = JSON.parse(out) as TestReport;
+  expect(report.lapsedFiles).toStrictEqual([join(known, "LeaderCompleteness.json")]);
+  expect(listCoverage(report)["Known"]).toStrictEqual([expect.stringContaining("no longer fails")]);
+  expect(report.failures).toContainEqual(
     expect.objectContaining({ property: "LeaderCompleteness" }),
   );
 });

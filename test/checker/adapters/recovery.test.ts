@@ -5,11 +5,12 @@ import { describe, expect, test } from "vitest";
 import type { AdapterAnswer } from "#checker/adapters/protocol/schema.ts";
 import { recover } from "#checker/adapters/run/recovery.ts";
 import type { Run } from "#checker/adapters/run/run.ts";
+import { Statistics } from "#checker/adapters/search/statistics.ts";
 import { runScript, type ScriptLine } from "./script.ts";
 
 type Views = Record<number, Partial<AdapterAnswer>>;
 
-/** Returns why the recovery fails after a change of members, with member 1 down. */
+/** Returns why the recovery fails after a change of members, with member 1 down. If it does not, that must be counted. */
 async function recoverWithout1(views: Views, ...history: ScriptLine[]) {
   const script: ScriptLine[] = [
     ["add 4 at 1"],
@@ -19,6 +20,9 @@ async function recoverWithout1(views: Views, ...history: ScriptLine[]) {
   const { run } = await runScript(script, {}, (run) =>
     recover(run, { seed: 0, down: [1], tasks: [] }),
   );
+  const statistics = new Statistics();
+  statistics.addRecovery(run);
+  expect(statistics.recoveries.abandoned).toBe(run.violation === undefined ? 1 : 0);
   return run.violation?.message;
 }
 

@@ -44,6 +44,7 @@ test.for(["holds", "none found"] as const)(
 const absence = {
   replays: { count: 10, reproduced: 10 },
   isExcused: false,
+  isAbandoned: false,
   nearby: [],
   isCutShort: false,
   isChecked: true,
@@ -63,6 +64,7 @@ test.for([
   ["strayed", { detour: { ...detour, isReaction: false, isLastStep: true } }],
   ["stopped", { isCutShort: true }],
   ["excused", { isExcused: true }],
+  ["abandoned", { isAbandoned: true }],
   ["notChecked", { isChecked: false }],
   ["suspectedNearby", { nearby: [seen(0)] }],
   ["failedNearby", { nearby: [seen(0), seen(1)], isCutShort: true }],
