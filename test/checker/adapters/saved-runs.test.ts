@@ -11,7 +11,7 @@ import { runWithoutDefaults } from "#test/checker/cli/in-process.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
 import { slowTest } from "#test/support/suite.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
-import { searchToy, testToy, toyCommand, unwrap } from "./toy.ts";
+import { searchToy, testToy, textbookCommand, toyCommand, unwrap } from "./toy.ts";
 
 /** Runs that a release has saved. They must open in every later one, so never record them again. */
 const archive = join(import.meta.dirname, "archive");
@@ -28,10 +28,18 @@ function editRun(context: TestContext, changes: object): string {
   return path;
 }
 
+/** Release 1.4 saved the arguments of its command, and later ones do not. */
+const commandsByName: Record<string, string[]> = {
+  "CommittedOnMajority.json": textbookCommand("plain", "ignoresWriteError"),
+  "SameLogSameVoters.json": textbookCommand("plain", "keepsCutVoters"),
+};
+
 for (const name of readdirSync(archive)) {
   slowTest(`the archived ${name} fails again, with its table`, async () => {
-    const { command, property } = readJson(join(archive, name));
-    const { code, out } = await replay(join(archive, name), command!.slice(2));
+    const path = join(archive, name);
+    const { command, property } = readJson(path);
+    const adapter = commandsByName[name] ?? toyCommand(...command!.slice(2));
+    const { code, out } = await runWithoutDefaults("replay", path, "--", ...adapter);
     expect(out).toMatch(new RegExp(`^FAIL  ${property}: `));
     expect(out).not.toContain("In step");
     expect(Math.max(...out.split("\n").map(({ length }) => length))).toBeLessThanOrEqual(80);
