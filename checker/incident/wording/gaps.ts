@@ -7,7 +7,7 @@ import { compact, takeRightWhile, uniq } from "es-toolkit";
 
 import type { Analysis } from "#checker/incident/explain/analysis.ts";
 import { doOthersKeepLeader } from "#checker/incident/explain/disruption.ts";
-import { lacksLeader, leaderOf } from "#checker/incident/explain/facts.ts";
+import { isFirstCampaign, lacksLeader, leaderOf } from "#checker/incident/explain/facts.ts";
 import {
   lacksInfoLevel,
   listFilteredDespiteCuts,
@@ -173,13 +173,19 @@ function findMissingQuorum(logs: Logs): Statement[] {
 }
 
 /** Members that have lost their disks look like a new cluster, until the log of another shows the old one. */
-function findDoubtfulStarts({ history, listFacts }: Logs): Statement[] {
+function findDoubtfulStarts({ history, facts, listFacts, nameOf }: Logs): Statement[] {
   const empty = listFacts("started").filter(({ term }) => term === 0);
   if (empty.length >= history.members.length + history.absent.length) return [];
   const starts = empty.filter(({ source }) => !wasAdded(source.member.id, history));
-  if (starts.length === 0) return [];
-  const text = `${formatMembers(starts)} started without data. To tell whether that was a first start, quorate needs the first lines of every member.`;
-  return [citeFacts(text, starts)];
+  const campaigns = listFacts("started").length === 0 ? facts.filter(isFirstCampaign) : [];
+  const signs = [...starts, ...campaigns.slice(0, 1)];
+  if (signs.length === 0) return [];
+
+  const sign = starts.length > 0 ? "started without data" : "had never had a leader";
+  const absent = history.absent.map(({ id }) => ({ member: nameOf(id) }));
+  const lack = absent.length > 0 ? `, and has no log of ${formatMembers(absent)}` : "";
+  const text = `${formatMembers(signs)} ${sign}. To tell whether that was a first start, quorate needs the first lines of every member${lack}.`;
+  return [citeFacts(text, signs)];
 }
 
 /** Tests whether a member that was running has logged the addition of another. */

@@ -478,14 +478,16 @@ test.for<[string, string, number]>([
   ["an old cluster starts", "1 a started 1; 2 b started 1; 3 a elected 2", 1],
   [
     "a new member starts by the election",
-    "1 a campaign 2; 2 b campaign 2; 3 c started 0; 3 a elected 2",
+    "1 a campaign 3; 2 b campaign 3; 3 c started 0; 3 a elected 3",
     0,
   ],
   [
     "a new member starts after it",
-    "1 a campaign 2; 2 b campaign 2; 3 a elected 2; 4 c started 0",
+    "1 a campaign 3; 2 b campaign 3; 3 a elected 3; 4 c started 0",
     1,
   ],
+  ["a first election whose starts are cut off", "1 a campaign 2; 2 b campaign 2; 3 a elected 2", 0],
+  ["one with pre-votes", "1 a preCampaign 1; 2 b preCampaign 1; 3 a elected 2", 0],
   ["a first election in three timeouts", "1 a started 0; 2 b started 0; 3002 a elected 2", 0],
   ["a later one", "1 a started 0; 2 b started 0; 2000 b campaign 2; 3003 a elected 3", 1],
 ])("outages before the first leader: %s", ([, timeline, expected]) => {

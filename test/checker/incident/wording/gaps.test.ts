@@ -199,12 +199,18 @@ test.for<[string, string, object, RegExp]>([
     /^a started without data.*\[1 a started 0\]$/,
   ],
   ["a new cluster", `${freshStarts}; 4 a elected 2`, {}, /^$/],
+  [
+    "one whose starts are cut off",
+    "1 a campaign 2; 2 a elected 2",
+    {},
+    /^a had never had a leader/,
+  ],
   ["a start and no more", "1 a started 2", {}, /^a started, but no line names a leader/],
   [
     "one with a member whose log is missing",
     freshStarts,
     { absent: [{ id: "d" }] },
-    /^a, b and c started without data/,
+    /^a, b and c started without data.* has no log of d\./,
   ],
 ])("signs of an unseen outage: %s", ([, timeline, fields, expected]) => {
   expect(showSigns(timeline, fields)).toMatch(expected);
