@@ -60,7 +60,7 @@ export function applySetOption(scenario: Scenario, items: readonly string[]): Pa
     ...state,
     ...overrides,
     name: `${scenario.name} with ${items.join()}`.slice(0, maxScenarioNameLength),
-    description: `${scenario.name}, changed by --set.`,
+    description: `${scenario.name} with ${items.join(", ")}.`,
   };
 }
 

@@ -23,6 +23,10 @@ import { coversOneScenario } from "./table.ts";
 
 const disruption = "Without PreVote, a returning member disrupts elections (etcd#9464).";
 
+/** No plain check finds this one, and it is the only bug that a later minor version can bring back. */
+export const removedLeaderBug =
+  "can serve a stale read at a leader that has removed itself (etcd#22652, fixed only in 3.5, from 3.5.36 on)";
+
 /** Returns a sentence for each reported bug that the rules of a release model. A change may have fixed any. */
 export function listKnownBugs(variant: RaftVariant): string[] {
   const { base, release, rules } = variant;
@@ -35,6 +39,7 @@ export function listKnownBugs(variant: RaftVariant): string[] {
     rules.timeoutNow !== "asTimeout" &&
       "A leader transfer during a membership change is unsafe (etcd#12134, fixed in 3.5.0).",
     rules.readOnly === "leaseBased" && "A read that relies on the lease can be stale.",
+    rules.removedLeaderRead !== "confirmed" && `It ${removedLeaderBug}.`,
     ...listFoundBugs(variant).map((bug) => `It ${describeBug(bug)}.`),
     implied &&
       `Some releases before ${implied.fixedIn} can ${implied.harm} (${implied.report}). This variant has the fix.`,

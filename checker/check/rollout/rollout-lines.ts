@@ -8,10 +8,10 @@
  *     Afterwards  The plain check of etcd-3.4+prevote finds no violation.
  */
 
-import { compact, difference, partition, sumBy, union, uniq, uniqBy } from "es-toolkit";
+import { compact, difference, partition, pick, sumBy, union, uniq, uniqBy } from "es-toolkit";
 
 import { isAboutSafety } from "#checker/answer/result.ts";
-import { formatBounds } from "#checker/check/bounds.ts";
+import { formatBounds, listPhrases } from "#checker/check/bounds.ts";
 import { rolloutIds } from "./restarts.ts";
 import { leftBehindId } from "./plan-rollout.ts";
 import type { Result, Row } from "#checker/check/result.ts";
@@ -27,6 +27,7 @@ import {
   formatList,
   formatWithThousandsSeparators,
 } from "#traces/util/format.ts";
+import { removedLeaderBug } from "#checker/check/report/known-bugs.ts";
 import { selectWeakest } from "#checker/check/report/table.ts";
 
 /** Returns the subject of the first line, if a result prevents a PASS. */
@@ -325,7 +326,10 @@ function describeExtent(results: Results): string {
   const hasWrite = results.some(({ property }) => property === eventuallyCommitted.name);
   const writes = hasWrite ? "no client writes but that of EventuallyCommitted" : "no client writes";
   const timeout = `an election timeout of ${formatTimeouts(results)}`;
-  return `every interleaving${star} with ${formatSizes(results)}, ${timeout}, instant messages and ${writes}`;
+  const network = results.flatMap(({ bounds = {} }) =>
+    listPhrases(pick(bounds, ["delay", "order", "skew"])),
+  );
+  return `every interleaving${star} with ${formatList([formatSizes(results), timeout, ...uniq(network), writes])}`;
 }
 
 /** Returns "5 ticks". */
@@ -345,9 +349,12 @@ export function listRolloutNotes({ question: { variant } }: Row): string[] {
     listModuleInvariants(each).map(({ name }) => name),
   ) as [string[], string[], string[]];
   const unchecked = difference(union(ofOld, ofNew), shared);
+  const losesFix =
+    from.rules.removedLeaderRead === "confirmed" && to.rules.removedLeaderRead !== "confirmed";
   return compact([
     unchecked.length > 0 && `no mixture was checked for ${formatList(unchecked, "or")}`,
     ...borrowed,
+    losesFix && `unlike ${from.name}, ${to.name} ${removedLeaderBug}`,
   ]);
 }
 

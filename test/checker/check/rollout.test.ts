@@ -16,7 +16,7 @@ import { stateAnswer } from "#checker/check/report/answer.ts";
 import { listRolloutNotes } from "#checker/check/rollout/rollout-lines.ts";
 import { summarizeRow } from "#checker/check/report/json.ts";
 import { countStates } from "#checker/check/report/remarks.ts";
-import type { Result } from "#checker/check/result.ts";
+import type { Result, Row } from "#checker/check/result.ts";
 import { runCheck } from "#checker/check/run-plan.ts";
 import type { Task } from "#checker/check/task.ts";
 import { formatCheckScreen } from "#checker/cli/output/check-screen.ts";
@@ -153,13 +153,20 @@ async function showScreen(
   return formatCheckScreen([row], { elapsedMs: 0 }).replaceAll(/\n {6,}/g, " ");
 }
 
+test("a rollout names the bug that it brings back", () => {
+  const listNotes = (to: string, from: string) =>
+    listRolloutNotes({ question: plan(to, from).question } as Row).join();
+  expect(listNotes("etcd-3.6.18", "etcd-3.5.37")).toContain("etcd#22652");
+  expect(listNotes("etcd-3.6.18", "etcd-3.5.35")).not.toContain("etcd#22652");
+});
+
 test("the screen of a PASS answers the operator's questions", async () => {
   expect(await showScreen({})).toMatchInlineSnapshot(`
     "PASS  No violation found on the way from etcd-3.4 to etcd-3.4+prevote.
 
       Data        No committed write was lost in 4,000 random steps with faults and 3 to 5 members, apart from steps that would trigger a known bug of etcd. Formats of data are not checked.
-      Restarts    With the leader last, the whole rollout costs at most 1 election. Before each restart, wait until all members have the leader's log and have just heard from it. This covers every interleaving with 3 members, an election timeout of 5 ticks, instant messages and no client writes. In any order, with the same waits and bounds, the whole rollout costs at most 6 elections.
-      Halfway     Each mixture that the search reaches keeps its leader unless something fails. To reach them, it restarts any one member and then perhaps a follower, and may transfer the leadership once. A crash or an early timeout can lead to other mixtures. This covers every interleaving with 3 members, an election timeout of 5 ticks, instant messages and no client writes. The mixtures also keep their leader with etcd's default timeout of 10 ticks. A short search with a timeout of 5 ticks found no write that a healthy mixture fails to commit. Livelocks after a fault are not checked, because etcd-3.4 does not have PreVote. Recovery was possible in every state tried, but its time is not checked.
+      Restarts    With the leader last, the whole rollout costs at most 1 election. Before each restart, wait until all members have the leader's log and have just heard from it. This covers every interleaving with 3 members, an election timeout of 5 ticks, instant messages, links that keep messages in order, clocks within 1 tick of each other and no client writes. In any order, with the same waits and bounds, the whole rollout costs at most 6 elections.
+      Halfway     Each mixture that the search reaches keeps its leader unless something fails. To reach them, it restarts any one member and then perhaps a follower, and may transfer the leadership once. A crash or an early timeout can lead to other mixtures. This covers every interleaving with 3 members, an election timeout of 5 ticks, instant messages, links that keep messages in order, clocks within 1 tick of each other and no client writes. The mixtures also keep their leader with etcd's default timeout of 10 ticks. A short search with a timeout of 5 ticks found no write that a healthy mixture fails to commit. Livelocks after a fault are not checked, because etcd-3.4 does not have PreVote. Recovery was possible in every state tried, but its time is not checked.
       Afterwards  The plain check of etcd-3.4+prevote finds no violation.
 
     Checked  43,000 states and steps in 1 ms. --verbose lists all bounds."

@@ -80,14 +80,16 @@ test("a module is related to its base, whatever the other rows are", () => {
 });
 
 test.for([
-  ["etcd-3.1.1", ["#9464", "#12134", "#7331"]],
-  ["etcd-3.1.4+prevote", ["#12134", "#8243", "#8501", "#10355"]],
-  ["etcd-3.4.41+prevote", ["#12134", "#20418"]],
-  ["etcd-3.5.4+parallel-fsync", ["#20418", "#14370"]],
-  ["etcd-3.5.28", null],
+  ["etcd-3.1.1", ["#9464", "#12134", "#22652", "#7331"]],
+  ["etcd-3.1.4+prevote", ["#12134", "#22652", "#8243", "#8501", "#10355"]],
+  ["etcd-3.4.41+prevote", ["#12134", "#22652", "#20418"]],
+  ["etcd-3.5.4+parallel-fsync", ["#22652", "#20418", "#14370"]],
+  ["etcd-3.5.28", ["#22652"]],
+  ["etcd-3.5.36", null],
+  ["etcd-3.7.5", ["#22652"]],
   ["raft-basic", null],
-  ["etcd-3.3.0+prevote", ["#12134", "#8501", "#10355"]],
-  ["etcd-3.6.9+parallel-fsync", null],
+  ["etcd-3.3.0+prevote", ["#12134", "#22652", "#8501", "#10355"]],
+  ["etcd-3.6.9+parallel-fsync", ["#22652"]],
 ] as const)("the known bugs of %s are %j", ([name, reports]) => {
   expect(listKnownBugs(resolveVariant(name)).join().match(/#\d+/g)).toEqual(reports);
 });
@@ -98,8 +100,11 @@ test.for([
     "etcd-3.6",
     "Some releases before 3.6.9 can serve a stale read (etcd#20418). This variant has the fix.",
   ],
-] as const)("the only known bug of %s names its fix", ([name, expected]) => {
-  expect(listKnownBugs(resolveVariant(name))).toEqual([expected]);
+] as const)("the stale read of %s names its fix", ([name, expected]) => {
+  expect(listKnownBugs(resolveVariant(name))).toEqual([
+    expect.stringContaining("#22652"),
+    expected,
+  ]);
 });
 
 test("a member mistakes another for the leader before 3.3", () => {
