@@ -11,10 +11,9 @@ import { isConfirmed } from "#checker/answer/real-code.ts";
 import { readSavedFiles } from "#checker/adapters/failures/saved-files.ts";
 import type { TestReport } from "#checker/adapters/report/schema.ts";
 import { spawnQuorate } from "#test/support/processes.ts";
-import { repositoryRoot } from "#test/support/repository.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
 import { extendedTest, selectBySuite } from "#test/support/suite.ts";
-import { buildEtcdAdapter, buildPlantedAdapter } from "#test/tools/adapters/build.ts";
+import { buildEtcdAdapter, buildPlantedAdapter, knownFolder } from "#test/tools/adapters/build.ts";
 import { plantedBugs } from "#test/tools/adapters/planted-bugs.ts";
 import { searchCommand } from "#test/tools/adapters/search.ts";
 
@@ -24,8 +23,6 @@ afterAll(() => {
   rmSync(directory, { recursive: true });
 });
 const [adapter, planted] = [buildEtcdAdapter(directory), buildPlantedAdapter(directory)];
-
-const knownFolder = join(repositoryRoot, "checker/examples/adapters/etcd/known");
 
 test("the released library shows no violation beside its known failures", async (context) => {
   const steps = selectBySuite({ fast: 150_000, slow: 150_000, extended: 1_000_000 });

@@ -12,6 +12,9 @@ import { plantedBugs } from "./planted-bugs.ts";
 const example = join(repositoryRoot, "checker/examples/adapters/etcd");
 const library = "go.etcd.io/raft/v3";
 
+/** The saved failures of the library as it is. */
+export const knownFolder = join(example, "known");
+
 const go = (cwd: string, ...args: string[]): string =>
   execFileSync("go", args, { cwd, encoding: "utf8" });
 

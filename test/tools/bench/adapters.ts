@@ -10,11 +10,12 @@ import { join } from "node:path";
 
 import { uniq } from "es-toolkit";
 
+import type { TestReport } from "#checker/adapters/report/schema.ts";
 import type { Run } from "#checker/adapters/run/run.ts";
 import type { Ingredient } from "#checker/adapters/search/permission.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import { bundledCliCommand } from "#test/support/processes.ts";
-import { buildEtcdAdapter, buildPlantedAdapter } from "#test/tools/adapters/build.ts";
+import { buildEtcdAdapter, buildPlantedAdapter, knownFolder } from "#test/tools/adapters/build.ts";
 import { neededBy } from "#test/tools/adapters/needed-by.ts";
 import { plantedBugs } from "#test/tools/adapters/planted-bugs.ts";
 import { modelCommand, searchCommand } from "#test/tools/adapters/search.ts";
@@ -68,24 +69,22 @@ export async function measureAdapters(
   }
 }
 
-/** The shell's `time` includes the adapter's processes. */
+/** The shell's `time` includes the adapter's processes. A known failure is only counted, so nothing is shrunk. */
 function measureSpeed(adapter: string, steps: number): void {
-  const printRow = startTable({ steps: 9, "wall s": 6, "CPU s": 6, "steps per CPU s": 15 });
-  const command = [
-    ...bundledCliCommand,
-    "test",
-    "--quiet",
-    "--no-out",
-    "--steps",
-    `${steps}`,
-    "--",
-    adapter,
-  ];
+  const options = ["--quiet", "--no-out", "--json", "--steps", `${steps}`, "--known", knownFolder];
+  const command = [...bundledCliCommand, "test", ...options, "--", adapter];
   const script = 'TIMEFORMAT="%R %U %S"; time "$@"';
-  const { stderr } = spawnSync("bash", ["-c", script, "bash", ...command], { encoding: "utf8" });
+  const { status, stdout, stderr } = spawnSync("bash", ["-c", script, "bash", ...command], {
+    encoding: "utf8",
+  });
+  if (status !== 0)
+    throw new Error(`the search has not passed, so its time is not that of its steps:\n${stderr}`);
+
+  const taken = (JSON.parse(stdout) as TestReport).steps;
   const [wall, user, system] = stderr.trim().split(" ").map(Number);
   const cpu = user! + system!;
-  printRow([steps, wall!.toFixed(1), cpu.toFixed(1), Math.round(steps / cpu)]);
+  const printRow = startTable({ steps: 9, "wall s": 6, "CPU s": 6, "steps per CPU s": 15 });
+  printRow([taken, wall!.toFixed(1), cpu.toFixed(1), Math.round(taken / cpu)]);
 }
 
 async function measureFinds(
