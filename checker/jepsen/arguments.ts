@@ -22,45 +22,49 @@ export function readArguments(event: ClientEvent, layout: Layout): Arguments {
     throw new ClientHistoryError(line, problem);
   }
 
-  const isVersioned = layout.dataType === "versioned-register";
+  const { dataType, independent } = layout;
+  const isVersioned = dataType === "versioned-register";
   const plainShape = f === "cas" ? "[old new]" : "value";
   const shape = isVersioned ? `[version ${plainShape}]` : plainShape;
-  const { key, rest } = splitOffKey(event, layout.independent, shape);
+
+  let { key: rawKey, value = "nil" } = event;
+  if (independent) {
+    if (rawKey !== undefined)
+      throw new ClientHistoryError(line, "expected a key field or [key value], but not both");
+    if (!isPair(value)) throw new ClientHistoryError(line, `value: expected [key ${shape}]`);
+    rawKey = value[0];
+    value = value[1];
+  }
+  const key = rawKey === undefined ? null : formatEdnValue(rawKey);
   if (hasNoValueYet) return { f, key, expected: null, written: null, version: null };
 
-  const [rawVersion, value] = isVersioned ? splitPair(rest, shape, line) : ["nil", rest];
-  const version = readVersion(rawVersion, line);
+  let version = null;
+  if (isVersioned) {
+    const pair = expectPair(value, shape, line);
+    version = readVersion(pair[0], line);
+    value = pair[1];
+  }
 
-  const format = (argument: EdnValue): string => formatArgument(argument, layout.dataType, line);
-  if (isRead(f))
-    return { f, key, expected: value === "nil" ? value : format(value), written: null, version };
-  if (f !== "cas") return { f, key, expected: null, written: format(value), version };
-  const [expected, written] = splitPair(value, "[old new] for a cas", line);
-  return { f, key, expected: format(expected), written: format(written), version };
+  if (f === "cas") {
+    const pair = expectPair(value, "[old new] for a cas", line);
+    const expected = formatArgument(pair[0], dataType, line);
+    return { f, key, expected, written: formatArgument(pair[1], dataType, line), version };
+  }
+  if (!isRead(f))
+    return { f, key, expected: null, written: formatArgument(value, dataType, line), version };
+  const expected = value === "nil" ? value : formatArgument(value, dataType, line);
+  return { f, key, expected, written: null, version };
 }
 
 function readFunction({ f, line }: ClientEvent, dataType: DataTypeName): ClientOperation["f"] {
   const functions = functionsByDataType[dataType];
-  const known = functions.find((name) => name === f);
+  const known = functions[(functions as readonly string[]).indexOf(f)];
   if (known !== undefined) return known;
   const problem = `unsupported operation ${formatValueForError(f)}; the data type ${dataType} has ${functions.join(", ")}`;
   throw new ClientHistoryError(line, problem);
 }
 
-/** @param shape - What an error says should follow the key. */
-function splitOffKey(
-  { key, value = "nil", line }: ClientEvent,
-  independent: boolean,
-  shape: string,
-) {
-  if (!independent) return { key: key === undefined ? null : formatEdnValue(key), rest: value };
-  if (key !== undefined)
-    throw new ClientHistoryError(line, "expected a key field or [key value], but not both");
-  const [first, rest] = splitPair(value, `[key ${shape}]`, line);
-  return { key: formatEdnValue(first), rest };
-}
-
-function splitPair(value: EdnValue, shape: string, line: number): [EdnValue, EdnValue] {
+function expectPair(value: EdnValue, shape: string, line: number): [EdnValue, EdnValue] {
   if (!isPair(value)) throw new ClientHistoryError(line, `value: expected ${shape}`);
   return value;
 }

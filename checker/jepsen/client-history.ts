@@ -92,14 +92,16 @@ function readInitialValue(
   return formatArgument(value, dataType, optionLine);
 }
 
+const isBefore = (a = NaN, b = NaN): boolean => a < b;
+
 /** Sorts the events by their indexes, if possible. Returns notes on what contradicts the order. */
 function sortEvents(events: ClientEvent[]): Set<string> {
   const notes = new Set<string>();
-  const misplaced = events.find(({ index }, i) => i > 0 && index < events[i - 1]!.index);
+  const misplaced = events.find(({ index }, i) => i > 0 && isBefore(index, events[i - 1]!.index));
   if (misplaced !== undefined) {
-    const indexes = new Set(events.map(({ index }) => index));
+    const indexes = new Set(events.map(({ index }) => index ?? NaN));
     const isSortable = indexes.size === events.length && !indexes.has(NaN);
-    if (isSortable) events.sort((a, b) => a.index - b.index);
+    if (isSortable) events.sort((a, b) => a.index! - b.index!);
     const order = isSortable ? "the indexes" : "the lines, because indexes repeat or are missing";
     notes.add(`the index decreases on line ${misplaced.line}; events are in the order of ${order}`);
   }
@@ -108,7 +110,7 @@ function sortEvents(events: ClientEvent[]): Set<string> {
   const early = events.find(({ time, type }, i) => {
     const previous = events[i - 1];
     if (previous === undefined) return false;
-    return time < previous.time && (type === "invoke") !== (previous.type === "invoke");
+    return isBefore(time, previous.time) && (type === "invoke") !== (previous.type === "invoke");
   });
   if (early !== undefined)
     notes.add(

@@ -15,9 +15,8 @@ import { selectFields, type EventFields, type RawClientEvent } from "./validate-
 
 interface Shape {
   readonly pattern: RegExp;
-  readonly fieldCount: number;
-  /** The position of each field in the event, or `fieldCount` if it lacks that field. */
-  readonly positions: EventFields<number>;
+  /** The first group of each field in the pattern, or 0 if the event lacks that field. */
+  readonly groups: EventFields<number>;
 }
 
 /** An event that fits no shape is compared with each of them. */
@@ -84,10 +83,7 @@ export class EventShapes {
     this.#learned.add(keys.join());
     this.#shapes.push({
       pattern: new RegExp(source, "y"),
-      fieldCount: names.length,
-      positions: selectFields((field) =>
-        names.includes(field) ? names.indexOf(field) : names.length,
-      ),
+      groups: selectFields((field) => (names.includes(field) ? 2 * names.indexOf(field) + 1 : 0)),
     });
   }
 
@@ -105,23 +101,24 @@ export class EventShapes {
     return null;
   }
 
-  #toEvent(match: RegExpExecArray, shape: Shape, line: number): RawClientEvent | null {
-    const { fieldCount, positions } = shape;
-    const values = new Array<EdnValue | undefined>(fieldCount + 1);
-    for (let i = 0; i < fieldCount; i += 1) {
-      const value = match[2 * i + 1] ?? this.#findValue(match[2 * i + 2]!);
+  #toEvent(match: RegExpExecArray, { groups }: Shape, line: number): RawClientEvent | null {
+    // Each value takes the place of its first group.
+    const values: (EdnValue | undefined)[] = match;
+    values[0] = undefined;
+    for (let group = 1; group < match.length; group += 2) {
+      const value = values[group] ?? this.#findValue(match[group + 1]!);
       if (value === null) return null;
-      values[i] = value;
+      values[group] = value;
     }
     return {
       line,
-      process: values[positions.process],
-      type: values[positions.type],
-      f: values[positions.f],
-      key: values[positions.key],
-      value: values[positions.value],
-      index: values[positions.index],
-      time: values[positions.time],
+      process: values[groups.process],
+      type: values[groups.type],
+      f: values[groups.f],
+      key: values[groups.key],
+      value: values[groups.value],
+      index: values[groups.index],
+      time: values[groups.time],
     };
   }
 

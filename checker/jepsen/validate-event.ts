@@ -37,9 +37,9 @@ export interface ClientEvent {
   readonly f: string;
   readonly key: EdnValue | undefined;
   readonly value: EdnValue | undefined;
-  /** NaN unless the event has a number. */
-  readonly index: number;
-  readonly time: number;
+  /** Undefined or NaN unless the event has a number. Each NaN takes an object of its own. */
+  readonly index: number | undefined;
+  readonly time: number | undefined;
 }
 
 const eventTypes = ["invoke", "ok", "fail", "info"];
@@ -92,5 +92,5 @@ function parseName(written: string): Name {
 }
 
 export const unquote = (text: string): string => (text.startsWith('"') ? text.slice(1, -1) : text);
-const readNumber = (value: EdnValue | undefined): number =>
-  typeof value === "string" ? Number(value) : NaN;
+const readNumber = (value: EdnValue | undefined): number | undefined =>
+  typeof value === "string" ? Number(value) : undefined;
