@@ -7,11 +7,19 @@
  *     latency.png    neither, and is skipped with a note
  */
 
+import { setFlagsFromString } from "node:v8";
+
 import { exitCodes } from "#checker/cli/exit-codes.ts";
 import { classifyFiles, type ClassifiedFile } from "#checker/jepsen/client-files.ts";
 import { startTimeout } from "#traces/util/timeout.ts";
 import { validateClientHistories } from "./validate-histories.ts";
 import type { ValidateLogsCommandOptions } from "./validate-logs.ts";
+
+/**
+ * Each phase of a history's check usually ends within a tenth of a second, before the work of V8's slow optimizing
+ * compiler has paid off. These thresholds leave it to longer phases. Higher ones would slow a hard search.
+ */
+const lateOptimization = "--invocation-count-for-turbofan=150000 --invocation-count-for-osr=30000";
 
 /**
  * Checks all logs and histories among the files, and prints the reports.
@@ -27,8 +35,10 @@ export async function validateFiles(
   givenFlags: readonly string[] = [],
 ): Promise<number> {
   const files = await classifyFiles(paths, startTimeout(options.maxSeconds));
-  if (isOnlyAboutHistories(files, givenFlags))
+  if (isOnlyAboutHistories(files, givenFlags)) {
+    setFlagsFromString(lateOptimization);
     return exitCodes[await validateClientHistories(files, options, out)];
+  }
 
   // Loading the model and the parser of logs takes longer than checking most histories.
   const { validateMixedFiles } = await import("./validate-logs.ts");
