@@ -4,7 +4,8 @@
 //!
 //! Each start of a member has a Tokio runtime of its own, whose clock moves only in a tick. So
 //! `tokio::spawn` and `tokio::time` need no change, but `std::time`, threads and sockets do. A crash
-//! drops the runtime with all of its tasks.
+//! drops the runtime with all of its tasks. If the library counts ticks, spawn a loop that sleeps for
+//! [`Member::TICK`] and then gives it one.
 //!
 //! A member reaches its peers, its clients and its disk through its [`Host`]. If the library calls
 //! its peers, [`Rpc`] saves you a type of message. A [`Storage`] tells what is synced from what is not.
@@ -256,7 +257,8 @@ impl<M: Message, D: Clone + Send + 'static> Storage<M, D> {
         self.host.run(Job { kind, note, queue: Self::QUEUE, can_fail: false }, effect).await
     }
 
-    /// Makes a change that shows at once, and calls `end` once it is synced.
+    /// Makes a change that shows at once, and calls `end` once it is synced. That can be before this
+    /// returns, so hold no lock that `end` takes.
     pub fn write_behind(
         &self,
         note: &'static str,
@@ -275,7 +277,8 @@ impl<M: Message, D: Clone + Send + 'static> Storage<M, D> {
     }
 }
 
-/// Returns the seed of the current command. Draw the library's timeouts from it.
+/// Returns the seed of the current command. Draw the library's timeouts from it. If the library has a
+/// generator of its own, draw one timeout at each start, and make that its minimum and its maximum.
 pub fn seed() -> u64 {
     SEED.get()
 }
