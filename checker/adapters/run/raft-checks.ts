@@ -29,6 +29,12 @@ import type { StepOp } from "./schedule.ts";
 
 type NamedInvariant = ClusterInvariant & { readonly name: PropertyName };
 
+interface Transition {
+  readonly member: number;
+  readonly before: MemberState;
+  readonly after: MemberState;
+}
+
 const emptyLog = toRaftLog({ first: 1, terms: [] });
 const beginHistory = memoize((invariant: NamedInvariant) => History.begin([invariant], []));
 
@@ -54,11 +60,7 @@ export class RaftChecks {
 
     // A restart may forget a term or a vote that nobody has heard of.
     const binding = op === "restart" ? this.#announced[id] : before;
-    const floor = binding?.term;
-    if (floor !== undefined && term < floor) {
-      const earlier = observe(id, { ...after, term: floor }, emptyLog);
-      this.#checkTransition(termMonotonicInvariant, earlier, observe(id, after, emptyLog));
-    }
+    this.#checkTerm(id, binding, after);
     if (after.isLeader && after !== before) this.#leadersByTerm.set(term, id);
     if (after.vote !== before.vote) this.#checkVote(id, binding, after);
     if (hasAnnounced && !hasOnlyHeardOfTerm(after)) this.#announced[id] = after;
@@ -68,6 +70,24 @@ export class RaftChecks {
       this.#extend(electionSafetyInvariant, null, observe(id, after, emptyLog));
     if (hasNewRole || after.log !== before.log || after.commit !== before.commit)
       this.#checkLog(id, before, after);
+  }
+
+  /**
+   * A stalled member may send many things beside a vote that it has not synced, such as a refusal. But what it sends to
+   * a candidate in the step in which it votes for it, and whose arrival elects that candidate, is the vote itself.
+   *
+   * @param sending - The step that has sent a message on whose arrival `winner` has become the leader.
+   * @param current - The state of that sender now. It may have restarted since.
+   */
+  bindCountedVote(winner: Transition, sending: Transition, current: MemberState): void {
+    const { member: id, before, after } = sending;
+    const backsWinner = ({ term, vote }: MemberState): boolean =>
+      term !== undefined && term === winner.after.term && vote === winner.member;
+    if (backsWinner(before) || !backsWinner(after)) return;
+
+    this.#checkTerm(id, after, current);
+    this.#checkVote(id, after, current);
+    if ((this.#announced[id]?.term ?? 0) <= after.term!) this.#announced[id] = after;
   }
 
   /** Tests whether a log is known to lack the last committed entry. */
@@ -89,6 +109,13 @@ export class RaftChecks {
       "",
       [asCommitter(this.#committer!, index)],
     );
+  }
+
+  #checkTerm(id: number, earlier: MemberState | undefined, state: MemberState): void {
+    const floor = earlier?.term;
+    if (floor === undefined || state.term === undefined || state.term >= floor) return;
+    const before = observe(id, { ...state, term: floor }, emptyLog);
+    this.#checkTransition(termMonotonicInvariant, before, observe(id, state, emptyLog));
   }
 
   #checkVote(id: number, earlier: MemberState | undefined, state: MemberState): void {

@@ -22,6 +22,28 @@ describe("VoteOncePerTerm", () => {
     expect(await judge(["stall at 2"], votes, restarts)).toBeUndefined();
   });
 
+  describe("a stalled member has sent something to a candidate", () => {
+    const judgeStalled = (...script: ScriptLine[]) =>
+      judge(["tick at 1", { term: 2, vote: 1 }], ["stall at 2"], ...script);
+    const elects: ScriptLine = ["deliver at 1", { leader: true }];
+    const forgets: ScriptLine = ["restart at 2", { vote: 0 }];
+
+    test("and must keep the vote if that elects it, even after a restart", async () => {
+      expect(await judgeStalled(votes, elects, forgets)).toBe("VoteOncePerTerm");
+      expect(await judgeStalled(votes, forgets, elects)).toBe("VoteOncePerTerm");
+      expect(await judgeStalled(votes, ["restart at 2", { term: 1, vote: 0 }], elects)).toBe(
+        "TermMonotonic",
+      );
+      expect(await judgeStalled(votes, elects, ["restart at 2"])).toBeUndefined();
+    });
+
+    test("but may lose it if that message need not have been the vote", async () => {
+      expect(await judgeStalled(votes, ["deliver at 1"], forgets)).toBeUndefined();
+      const silently: ScriptLine = ["tick at 2", { term: 2, vote: 1 }];
+      expect(await judgeStalled(silently, votes, elects, forgets)).toBeUndefined();
+    });
+  });
+
   test("the winner of the term may take the place of a vote", async () => {
     const wins: ScriptLine = ["tick at 3", { term: 2, leader: true }];
     expect(await judge(votes, wins, ["tick at 2", { vote: 3 }])).toBeUndefined();

@@ -5,7 +5,7 @@ import type { AdapterAnswer, Command, Hello } from "#checker/adapters/protocol/s
 import { Run } from "#checker/adapters/run/run.ts";
 import type { StepOp } from "#checker/adapters/run/schedule.ts";
 
-/** A command such as "propose 7 at 1", and what it changes in that member's answer. */
+/** A command such as "propose 7 at 1", and what it changes in that member's answer. "deliver" takes the last message. */
 export type ScriptLine = readonly [command: string, changes?: Partial<AdapterAnswer>];
 
 /** Any message, which makes a member's term and vote known to others. */
@@ -51,7 +51,8 @@ export async function runScript(
         line[0],
       )!;
       changes = line[1];
-      await run.act(op as StepOp, Number(member), 0, Number(arg));
+      if (op === "deliver") await run.deliver(run.network.sent.at(-1)!, 0);
+      else await run.act(op as StepOp, Number(member), 0, Number(arg));
     }
     changes = undefined;
     await drive?.(run);

@@ -71,6 +71,11 @@ extendedTest("a member that replies before its write has ended fails", async (co
   expect(report.answer).toBe("fail");
 });
 
+extendedTest("a member that sends its vote before it is synced fails", async (context) => {
+  const { failures } = await search(`--first --seed ${getTestSeed(context)}`, "plain votesEarly");
+  expect(["VoteOncePerTerm", "TermMonotonic"]).toContain(failures[0]?.property);
+});
+
 slowTest("an adapter that ignores restarts is unknown", async (context) => {
   const report = await search(
     `--steps 20000 --seed ${getTestSeed(context)}`,

@@ -98,9 +98,11 @@ export class Server {
 
   /** A message waits for all writes before it. */
   post(message) {
-    const { sendsEarly, repliesEarly } = this.switches;
+    const { sendsEarly, repliesEarly, votesEarly } = this.switches;
     const mayOvertake =
-      (sendsEarly && message.type === "Append") || (repliesEarly && message.type === "Stored");
+      (sendsEarly && message.type === "Append") ||
+      (repliesEarly && message.type === "Stored") ||
+      (votesEarly && message.type === "Granted" && message.to !== this.raft.id);
     if (this.pendingWrite && !mayOvertake) this.pendingWrite.messages.push(message);
     else this.transmit(message);
   }

@@ -44,6 +44,7 @@ const bugs = {
   forgetsReaders: "A leader that steps down never answers the reads that wait",
   ignoresWriteError: "A failed write counts as done",
   repliesEarly: "A follower replies before its write has ended",
+  votesEarly: "A member sends its vote before its write has ended",
   keepsMemory: "The adapter ignores a restart",
   ignoresCompact: "The adapter ignores the command to compact",
 };
