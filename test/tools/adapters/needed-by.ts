@@ -1,17 +1,30 @@
-/** For moves of the random runs and faults of the sweep, a planted bug that takes longer to find without it. */
+/**
+ * For moves of the random runs and faults of the sweep, a bug that takes longer to find without it. Each half of the
+ * search is measured alone, since the other would often find the bug first. A bug is one of planted-bugs.ts, or else a
+ * switch of the textbook Raft. The steps vary tenfold with the seed, so compare several.
+ */
 
 import type { Ingredient } from "#checker/adapters/search/permission.ts";
 
 export const neededBy: Readonly<Partial<Record<Ingredient, string>>> = {
   "random/backlog": "vote-ignores-unstable",
   "random/chase": "figure-8",
-  "random/comeback": "hint-as-match",
-  "random/duel": "transfer-gets-second-vote",
+  "random/comeback": "match-survives-term",
+  "random/duel": "vote-not-synced",
   "random/echo": "stale-vote",
+  "random/elect": "vote-counted-twice",
   "random/interlude": "old-append-acks-log",
+  "random/late": "stale-append",
+  "random/rare": "old-snapshot-restored",
+  "random/resume": "ignored-snapshot-acks-log",
   "random/straggler": "transfer-skips-log-check",
   "random/usurp": "read-any-ack",
+  "sweep/crash": "sole-voter-acks-early-437bcb8",
+  "sweep/delay": "stale-append",
+  "sweep/failed job": "ignoresWriteError",
+  "sweep/read": "sole-voter-reads-early-b8a3280",
   "sweep/restart from a snapshot": "learners-next-lost",
-  "sweep/timeout": "campaigns-during-restore",
+  "sweep/slow job": "repliesEarly",
+  "sweep/timeout": "campaigns-before-applying",
   "sweep/transfer": "timeout-now-skips-checks",
 };

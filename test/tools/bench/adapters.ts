@@ -14,6 +14,7 @@ import type { TestReport } from "#checker/adapters/report/schema.ts";
 import type { Run } from "#checker/adapters/run/run.ts";
 import type { Ingredient } from "#checker/adapters/search/permission.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
+import { textbookCommand } from "#test/checker/adapters/toy.ts";
 import { bundledCliCommand } from "#test/support/processes.ts";
 import { buildEtcdAdapter, buildPlantedAdapter, knownFolder } from "#test/tools/adapters/build.ts";
 import { neededBy } from "#test/tools/adapters/needed-by.ts";
@@ -49,7 +50,8 @@ export async function measureAdapters(
     );
     if (bugs.length + ingredients.length > 0) {
       const adapter = buildPlantedAdapter(directory);
-      const plant = (bug: string): string[] => ["env", `BUG=${bug}`, adapter];
+      const plant = (bug: string): string[] =>
+        bug in plantedBugs ? ["env", `BUG=${bug}`, adapter] : textbookCommand("plain", bug);
       if (bugs.length > 0)
         await measureFinds(
           bugs.map((bug) => [bug, plant(bug)]),
@@ -120,9 +122,10 @@ async function measureNeeds(
   const printRow = startTable({ "move or fault": 29, bug: 32, seed: 4, with: 9, without: 9 });
   for (const ingredient of ingredients) {
     const bug = neededBy[ingredient]!;
+    const otherHalf = ingredient.startsWith("sweep/") ? "random" : "sweep";
     for (const seed of seeds) {
-      const usual = await findFirstFailure(plant(bug), seed, steps);
-      const lacking = await findFirstFailure(plant(bug), seed, steps, [ingredient]);
+      const usual = await findFirstFailure(plant(bug), seed, steps, [otherHalf]);
+      const lacking = await findFirstFailure(plant(bug), seed, steps, [otherHalf, ingredient]);
       printRow([ingredient, bug, seed, usual.foundAfter ?? "", lacking.foundAfter ?? ""]);
     }
   }
