@@ -373,13 +373,17 @@ export const faultsThenRecovery =
     ];
   };
 
-/** The same in a cluster of one, which a module can tell from a sole voter with other members. */
+/**
+ * The same in a cluster of one, which a module can tell from a sole voter with other members. If that size is ruled
+ * out, its steps go to the others.
+ */
 export const recoveryOfOne =
   (sample: Sample): SearchLister =>
   (question) => {
     const { variant, options } = question;
-    if (options.members !== undefined || !allowsSize(variant, 1)) return [];
-    return faultsThenRecovery(sample)(question).map(({ scope, ...search }) => ({
+    const searches = faultsThenRecovery(sample)(question);
+    if (options.members !== undefined || !allowsSize(variant, 1)) return searches;
+    return searches.map(({ scope, ...search }) => ({
       ...search,
       scope: { ...(scope as SampleScope), sizes: [1] },
     }));
