@@ -94,8 +94,12 @@ const onlyMeasured = [
   "repeated-read-takes-old-acks-63903dd",
 ];
 
-/** A million steps find this with some seeds, but the default seed needs 1.7 million. */
-const stepsByBug: Record<string, number> = { "stable-despite-term-ee0757a": 3_000_000 };
+/** A million steps find these with some seeds, but the default seed needs up to 1.8 million. */
+const stepsByBug: Record<string, number> = {
+  "snapshot-drops-suffix": 2_000_000,
+  "snapshot-keeps-unstable": 2_000_000,
+  "stable-despite-term-ee0757a": 3_000_000,
+};
 
 for (const bug of difference(Object.keys(plantedBugs), onlyMeasured)) {
   const define = oneOfEachKind.includes(bug) ? test : extendedTest;
