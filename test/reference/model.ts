@@ -30,6 +30,8 @@ export interface Step {
   readonly after: Member;
   readonly sent: readonly Message[];
   readonly readStates: readonly ReadIndexResult[];
+  /** Whether it is a client's write that gets an error. */
+  readonly isRefused: boolean;
   /** Whether it is a tick of a member that could have taken a true notice instead. */
   readonly passesNotice?: true;
 }
@@ -72,14 +74,18 @@ export function createModel(setup: ModelSetup): Model {
       : member;
   const stepsByMember: (readonly [Step, ModelMemberTransition])[][] = [];
 
+  const refusesWrite = (node: NodeState): boolean =>
+    system.steps.outcomes(node, { kind: "propose" }).every(({ step }) => step.error !== null);
+
   function listSteps(before: Member) {
     return (stepsByMember[numberMember(before)] ??= system
       .transitions(before.node.id - 1, before)
       .transitions.map((transition) => {
         const { action, sent, readStates = [] } = transition;
         const after = normalize(transition.localState);
+        const isRefused = action.kind === "propose" && refusesWrite(before.node);
         return [
-          { action, before, after, sent, readStates },
+          { action, before, after, sent, readStates, isRefused },
           { ...transition, localState: after },
         ] as const;
       }));
