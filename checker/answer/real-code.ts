@@ -18,7 +18,7 @@ interface ReplayedFailure {
 export const isConfirmed = ({ replays }: ReplayedFailure): boolean => replays.reproduced > 0;
 
 /** A failure that came back only now and then may well stay away ten times. */
-export const isRare = ({ replays }: ReplayedFailure): boolean =>
+export const comesBackRarely = ({ replays }: ReplayedFailure): boolean =>
   2 * replays.reproduced < replays.count;
 
 export const decideFailure = (failure: ReplayedFailure): "violated" | "unknown" =>
@@ -94,7 +94,7 @@ export function judgeAbsence(absence: Absence): ReplayOutcome {
   if (absence.isCutShort) return "stopped";
   if (detour !== null && !mayBeTheFix(detour)) return "strayed";
   if (!absence.isChecked) return "notChecked";
-  return isRare(absence) ? "rare" : "gone";
+  return comesBackRarely(absence) ? "rare" : "gone";
 }
 
 const mayBeTheFix = ({ isReaction, isLastStep, isRestart, isSelective }: Detour): boolean =>

@@ -37,7 +37,7 @@ import { removableNames, type RemovableName } from "#checker/adapters/search/per
 import { searchAdapter, type SearchOptions } from "#checker/adapters/search/search.ts";
 import {
   isConfirmed,
-  isRare,
+  comesBackRarely,
   judgeAbsence,
   type ReplayOutcome,
 } from "#checker/answer/real-code.ts";
@@ -119,7 +119,7 @@ export async function trySavedRun(saved: SavedRun, options: SavedRunOptions): Pr
  */
 export async function hasLapsed(saved: SavedRun, options: SavedRunOptions): Promise<boolean> {
   const { property } = saved;
-  const isSteady = isConfirmed(saved) && !isRare(saved);
+  const isSteady = isConfirmed(saved) && !comesBackRarely(saved);
   if (property === "NoPanic" || !isSteady || options.skip.includes(property)) return false;
 
   const trial: Replayed = { hello: null, runs: [] };
