@@ -23,7 +23,7 @@ import { coversOneScenario } from "./table.ts";
 
 const disruption = "Without PreVote, a returning member disrupts elections (etcd#9464).";
 
-/** No plain check finds this one, and it is the only bug that a later minor version can bring back. */
+/** No plain check finds this one, so a rollout that brings it back must name it. */
 export const removedLeaderBug =
   "can serve a stale read at a leader that has removed itself (etcd#22652, fixed only in 3.5, from 3.5.36 on)";
 
