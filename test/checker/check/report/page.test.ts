@@ -34,7 +34,7 @@ test("one check has its answer and a line for each search, but no empty table", 
   for (const tag of ["title", "h1"])
     expect(listTexts(html, tag)).toEqual(["PASS · mine: no violation found."]);
   expect(listTexts(html, "dd")).toEqual([
-    "none found · in 50,000 steps that avoid etcd's known bugs",
+    "none found · in 50,000 steps that avoid some known bugs",
     "not proved · it is incomplete",
   ]);
   expect(html).not.toMatch(/<table|This was one scenario/);

@@ -81,15 +81,15 @@ test.for<[string, Result[]]>([
     [moveTo("otherScenario", safe, "reads")],
   ],
   [
-    "Random searches | none found | in 100,000 steps that avoid etcd's known bugs",
+    "Random searches | none found | in 100,000 steps that avoid some known bugs",
     [sampled, { ...sampled, property: "NoPanic" }, moveTo("randomFaults", sampled, "second")],
   ],
   [
-    "Random searches | none found | in 1.4 million steps that avoid etcd's known bugs",
+    "Random searches | none found | in 1.4 million steps that avoid some known bugs",
     [{ ...sampled, states: 1_380_000 }, moveTo("randomStarts", sampled, "starts")],
   ],
   [
-    "Random searches | none found | in 50,000 steps that avoid etcd's known bugs,Random starts | unknown | it is too large",
+    "Random searches | none found | in 50,000 steps that avoid some known bugs,Random starts | unknown | it is too large",
     [sampled, moveTo("randomStarts", undecided("NoPanic"))],
   ],
   ["Safety proof | holds | on any network, for 3 members and logs of up to 2 entries", [proof]],
@@ -115,7 +115,7 @@ test.for<[string, Result[]]>([
     [moveTo("randomFaults", undecided("NoPanic", { cause: "suspicion" }))],
   ],
   [
-    "Random searches | none found | in 50,000 steps that avoid etcd's known bugs; the change never ran there",
+    "Random searches | none found | in 50,000 steps that avoid some known bugs; the change never ran there",
     [missingChange(sampled), moveTo("randomFaults", notChecked("NoPanic", "no start"), "second")],
   ],
   [
