@@ -2,10 +2,10 @@
 //! An adapter implements [`Member`] and [`Message`], and calls [`serve`]. The kit needs serde with
 //! "derive", serde_json, and tokio with "rt", "sync", "time" and "test-util".
 //!
-//! Each start of a member has a Tokio runtime of its own, whose clock moves only in a tick. So
-//! `tokio::spawn` and `tokio::time` need no change, but `std::time`, threads and sockets do. A crash
-//! drops the runtime with all of its tasks. If the library counts ticks, spawn a loop that sleeps for
-//! [`Member::TICK`] and then gives it one.
+//! Each start of a member has a Tokio runtime of its own, whose clock moves in ticks, and by a
+//! microsecond for any other command. So `tokio::spawn` and `tokio::time` need no change, but
+//! `std::time`, threads and sockets do. A crash drops the runtime with all of its tasks. If the library
+//! counts ticks, spawn a loop that sleeps for [`Member::TICK`] and then gives it one.
 //!
 //! A member reaches its peers, its clients and its disk through its [`Host`]. If the library calls
 //! its peers, [`Rpc`] saves you a type of message. A [`Storage`] tells what is synced from what is not.
@@ -504,6 +504,8 @@ impl<T: Member> Running<T> {
     fn respond(&self, command: &Command) -> Answer {
         let (member, host, arg) = (self.member.clone(), &self.host, command.arg);
         self.runtime.block_on(async {
+            // A library that batches the events of one instant would otherwise wait for the next tick.
+            tokio::time::advance(Duration::from_micros(1)).await;
             match command.op.as_str() {
                 "restart" => {}
                 // An idle runtime moves its paused clock to the next timer.
