@@ -3,6 +3,7 @@
 import { randomInt } from "node:crypto";
 import { availableParallelism } from "node:os";
 import { join } from "node:path";
+import { setFlagsFromString } from "node:v8";
 
 import { attempt } from "es-toolkit";
 
@@ -51,6 +52,10 @@ export interface TestFlags extends AdapterFlags {
   readonly format: "text" | "json" | "junit";
 }
 
+/** Nearly all objects die with their run. By default, V8 would put many among the old ones, and collect too often. */
+const shortLivedObjects =
+  "--no-allocation-site-pretenuring --no-minor-gc-task --no-parallel-scavenge";
+
 const defaultSteps = 1_000_000;
 const defaultFolder = join("traces-out", "test");
 
@@ -63,6 +68,7 @@ export function runTestCommand(
   flags: TestFlags,
   { out, note }: CommandContext,
 ): Promise<number> {
+  setFlagsFromString(shortLivedObjects);
   return runInterruptibly(async (signal) => {
     const startMs = performance.now();
     const given = { ...readAdapterFlags(command, flags, signal), ...readSearchFlags(flags) };
