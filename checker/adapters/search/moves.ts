@@ -9,17 +9,15 @@ import {
   deliverOld,
   passTime,
   deliverRareMessages,
-  flush,
   followAnswers,
   spread,
   spreadAndPump,
-  watchCommits,
 } from "./deliveries.ts";
 import { duel, echo, electSomebody, runElection } from "./elections.ts";
 import { recoverIfUnusual, recoverWithTasks } from "./endings.ts";
 import type { Prefix } from "./guide.ts";
 import type { Nemesis } from "./nemesis.ts";
-import { comeBack, playInterlude, causeLag, pileUp, straggle, usurp } from "./plots.ts";
+import { comeBack, playInterlude, pileUp, straggle, usurp } from "./plots.ts";
 import type { MoveName } from "./profile.ts";
 import { drawRequest, relieve, submitRequest } from "./requests.ts";
 
@@ -32,7 +30,6 @@ const recoveredPercent = 15;
 const movesForAnyMember: readonly MoveName[] = ["restart", "stall", "late", "compact"];
 
 const plots = {
-  lag: causeLag,
   usurp,
   comeback: comeBack,
   straggler: straggle,
@@ -58,7 +55,6 @@ export async function takeMoves(nemesis: Nemesis, prefix: Prefix | null): Promis
       await beginWithLearner(nemesis);
     for (const id of nemesis.members)
       if (random.happens(nemesis.profile.slowMember)) await nemesis.act("stall", id);
-    for (let left = random.drawInteger(4); left > 0; left -= 1) await leaveTail(nemesis);
   } else {
     await resume(nemesis, prefix);
   }
@@ -111,7 +107,6 @@ async function resume(nemesis: Nemesis, { steps, length }: Prefix): Promise<void
 async function takeMove(nemesis: Nemesis, move: MoveName): Promise<void> {
   const { random, members } = nemesis;
   nemesis.ingredients.push(`random/${move}`);
-  if (move === "tails") return leaveTail(nemesis);
   if (move === "duel") return duel(nemesis);
   if (move === "echo") return echo(nemesis);
 
@@ -154,26 +149,4 @@ async function elect(nemesis: Nemesis): Promise<void> {
   if (!random.happens(usually)) return;
   const group = random.happens(sometimes) ? voters : nemesis.pickGroup(leader);
   await spreadAndPump(nemesis, leader, group);
-}
-
-/** The move "tails": a new leader's entries reach few members or none, so they stay uncommitted. */
-async function leaveTail(nemesis: Nemesis): Promise<void> {
-  const { run, random } = nemesis;
-  const leader = (await electSomebody(nemesis))?.[0];
-  if (leader === undefined) return;
-
-  if (random.happens(sometimes)) {
-    if (random.happens(sometimes)) await submitRequest(nemesis, "propose", leader);
-    const group = nemesis.pickGroup(leader);
-    const hasCommitted = watchCommits(run);
-    const lastStep = run.nextStepId + random.drawInteger(2 * group.length);
-    const isDone = () => run.nextStepId > lastStep || hasCommitted();
-    await flush(nemesis, group, isDone);
-  }
-  if (random.happens(sometimes))
-    await submitRequest(
-      nemesis,
-      drawRequest(nemesis, random.happens(sometimes) ? ["add", "remove"] : []),
-      leader,
-    );
 }

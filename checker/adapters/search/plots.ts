@@ -15,7 +15,6 @@ import {
   followAnswers,
   passTime,
   spread,
-  spreadAndPump,
   watchCommits,
   type DeliveryFilter,
 } from "./deliveries.ts";
@@ -26,34 +25,6 @@ import { drawRequest, submitRequest } from "./requests.ts";
 
 /** How often the consequences of each late message come before the next one. */
 const followedUpPercent = 35;
-
-/** The move "lag": a majority commits writes, and perhaps compacts its logs. Then the leader turns to the others. */
-export async function causeLag(nemesis: Nemesis, leader: number): Promise<void> {
-  const quorum = nemesis.pickQuorum(leader);
-  await submitRequest(nemesis, "propose", leader);
-  await flush(nemesis, quorum);
-  await compactLogs(nemesis, quorum);
-
-  const laggards = difference(nemesis.members, quorum);
-  if (nemesis.random.happens(rarely)) {
-    // A new leader must catch up the very members that have elected it.
-    if (nemesis.may("compact")) await submitRequest(nemesis, "compact", quorum.at(-1)!);
-    const voters = await electRival(nemesis, [leader]);
-    return spreadAndPump(nemesis, voters?.[0] ?? leader, voters ?? laggards);
-  }
-  const group = [leader, ...laggards];
-  for (let left = 1 + nemesis.random.drawInteger(3); left > 0; left -= 1) {
-    await nemesis.beginMove();
-    await nemesis.act("timeout", leader);
-    await spread(nemesis, group);
-  }
-}
-
-async function compactLogs(nemesis: Nemesis, group: readonly number[]): Promise<void> {
-  for (const id of nemesis.may("compact") ? group : [])
-    if (nemesis.random.happens(nemesis.isLeader(id) ? usually : rarely))
-      await submitRequest(nemesis, "compact", id);
-}
 
 /**
  * The move "usurp": a leader is replaced behind its back, in the middle of a request whose answers are delayed.
@@ -309,6 +280,12 @@ async function goOnWithout(
     await submitRequest(nemesis, "propose", leader);
   await flush(nemesis, others, random.happens(sometimes) ? watchCommits(run) : undefined);
   await compactLogs(nemesis, others);
+}
+
+async function compactLogs(nemesis: Nemesis, group: readonly number[]): Promise<void> {
+  for (const id of nemesis.may("compact") ? group : [])
+    if (nemesis.random.happens(nemesis.isLeader(id) ? usually : rarely))
+      await submitRequest(nemesis, "compact", id);
 }
 
 /** Lets the newest message to a member arrive first, and its answers too. The sender then repairs a gap that is about to close. */

@@ -17,7 +17,6 @@ import {
   listPossibleFaults,
   sweepFaults,
   type ScenarioStep,
-  type SequelName,
   type SweepFaultName,
 } from "./faults.ts";
 import type { Stage } from "./stage.ts";
@@ -29,19 +28,14 @@ export interface SweepPoint {
   readonly situation: string;
   readonly fault: SweepFaultName;
   readonly victim: number;
-  readonly sequel?: Sequel;
-}
-
-/** Ends a lasting fault after this many further steps that concern its victim. */
-interface Sequel {
-  readonly name: SequelName;
-  readonly after: number;
+  /** What the fault holds back is released after this many further steps of its victim. */
+  readonly releaseAfter?: number;
 }
 
 /** Later steps of one kind, such as heartbeats or the pieces of a snapshot, are moments only if they change a member. */
 const maxRepetitions = 4;
-/** The most steps before a sequel, in the scenario and again in the ending. */
-const maxSequelSteps = 6;
+/** The most steps before a release in the scenario. An ending may take twice as many. */
+const maxHeldSteps = 6;
 const maxStepsBetweenFaults = 30;
 
 export class Director {
@@ -49,11 +43,13 @@ export class Director {
   readonly points: SweepPoint[] = [];
 
   readonly #faults: readonly SweepFaultName[];
-  /** The sequel that is still to come. */
-  #sequel: Sequel | undefined;
-  #hasHadSequel = false;
+  #releaseAfter: number | undefined;
+  #hasReleased = false;
+  /** The victim's steps since the fault. */
+  #heldSteps = 0;
+  /** The members that restart once the scenario is over. */
+  readonly #doomed = new Set<number>();
   #hasStruckTwice = false;
-  #sequelSteps = 0;
   #stepsToSecondFault = Infinity;
   #isInEnding = false;
   readonly #counts = new Map<string, number>();
@@ -67,12 +63,12 @@ export class Director {
     private readonly strikesTwice: boolean,
   ) {
     this.#faults = listPossibleFaults(stage.may);
-    this.#sequel = point?.sequel;
+    this.#releaseAfter = point?.releaseAfter;
   }
 
   /** Whether all that the point names has happened. */
   get hasTriedPoint(): boolean {
-    return this.stage.hasStruck && (this.point!.sequel === undefined || this.#hasHadSequel);
+    return this.stage.hasStruck && (this.point!.releaseAfter === undefined || this.#hasReleased);
   }
 
   /** Members that list their jobs are stalled, so that the end of each job is a moment too. */
@@ -82,22 +78,20 @@ export class Director {
     stage.direct = this.#direct;
   }
 
-  /** The steps of an ending differ from run to run, so a sequel there is drawn. */
+  /** The steps of an ending differ from run to run, so a release there is drawn. */
   async beginEnding(): Promise<void> {
     const { stage } = this;
     const { run, random } = stage;
     this.#isInEnding = true;
-    this.#sequel = undefined;
-    const sequels = this.#listSequels();
-    if (sequels.length > 0 && !this.point!.sequel && random.happens(sometimes)) {
-      const after = this.#sequelSteps + 1 + random.drawInteger(2 * maxSequelSteps);
-      this.#sequel = { name: random.pick(sequels), after };
-    }
+    const releases = this.point!.releaseAfter === undefined && random.happens(sometimes);
+    this.#releaseAfter = releases
+      ? this.#heldSteps + 1 + random.drawInteger(2 * maxHeldSteps)
+      : undefined;
 
     for (const id of stage.members) {
       const { jobs, isStopped } = run.states[id]!;
       const isIdle = stage.may("finish") && jobs.length === 0 && this.#stepsToSecondFault < 0;
-      if (isStopped) await stage.act("restart", id);
+      if (isStopped || this.#doomed.has(id)) await stage.act("restart", id);
       else if (isIdle) await stage.act("sync", id);
     }
   }
@@ -137,15 +131,15 @@ export class Director {
     const answersClient = Object.keys(observations.at(-1)!.clientEvents).length > 0;
     const hasEffect = changes || answersClient || network.sent.length > sent;
     const situation = this.stage.hasStruck ? "" : nameSituation(input, observations.at(-1)!);
-    return { ...input, changes, hasEffect, situation };
+    const writes = this.stage.may("finish") ? beginsWrite(observations.at(-1)!) : changes;
+    return { ...input, changes, hasEffect, writes, situation };
   }
 
   #findDuePoint(moment: string, input: PlannedStep): SweepPoint | undefined {
     if (!this.stage.hasStruck) return this.point?.moment === moment ? this.point : undefined;
     if (input.op === "tick" || this.#stepsToSecondFault-- !== 0) return undefined;
-    return this.stage.random.pick(
-      this.#listPoints(moment, { ...input, changes: true, hasEffect: true, situation: "" }),
-    );
+    const step = { ...input, changes: true, hasEffect: true, writes: true, situation: "" };
+    return this.stage.random.pick(this.#listPoints(moment, step));
   }
 
   /** A step is a repetition if it has come as far in its chain of answers before, and no member has changed since. */
@@ -165,30 +159,19 @@ export class Director {
     return points;
   }
 
-  #listSequels(): SequelName[] {
-    if (!this.stage.hasStruck || this.#hasHadSequel) return [];
-    const { sequels = [] } = sweepFaults[this.point!.fault];
-    return sequels.filter((name) => name !== "crash" || this.stage.may("restart"));
-  }
-
-  /** While a fault lasts, each step of its victim, and each that shows what the victim has sent, may be its last. */
-  async #followFault({ member, message, hasEffect }: ScenarioStep): Promise<void> {
+  /** While a fault lasts, each step of its victim may be its last. A release commutes with the steps of the others. */
+  async #followFault({ member, hasEffect }: ScenarioStep): Promise<void> {
     const { stage, point } = this;
-    const sequels = this.#listSequels();
-    if (sequels.length === 0 || !hasEffect) return;
-    if (member !== point!.victim && message?.from !== point!.victim) return;
+    if (!stage.hasStruck || this.#hasReleased || !sweepFaults[point!.fault].canBeReleased) return;
+    if (member !== point!.victim || !hasEffect) return;
 
-    const after = (this.#sequelSteps += 1);
-    if (!this.#isInEnding && !this.#hasStruckTwice && after <= maxSequelSteps) {
-      // A release commutes with the steps of the others.
-      const fitting = sequels.filter((name) => name === "crash" || member === point!.victim);
-      this.points.push(...fitting.map((name) => ({ ...point!, sequel: { name, after } })));
-    }
-    if (after !== this.#sequel?.after) return;
+    const releaseAfter = (this.#heldSteps += 1);
+    if (!this.#isInEnding && !this.#hasStruckTwice && releaseAfter <= maxHeldSteps)
+      this.points.push({ ...point!, releaseAfter });
+    if (releaseAfter !== this.#releaseAfter) return;
 
-    this.#hasHadSequel = true;
-    stage.ingredients.push(`sweep/${this.#sequel.name} later`);
-    if (this.#sequel.name === "crash") return stage.crash(point!.victim);
+    this.#hasReleased = true;
+    stage.ingredients.push("sweep/release");
     await stage.releaseMessages();
     await stage.releaseJobs();
   }
@@ -207,10 +190,15 @@ export class Director {
 
     // The steps of a fault are no moments.
     stage.direct = null;
-    await sweepFaults[fault].strike(stage, victim, input);
+    const { strike, restartPercent = 0 } = sweepFaults[fault];
+    await strike(stage, victim, input);
+    if (stage.random.happens(restartPercent)) this.#doomed.add(victim);
     stage.direct = this.#direct;
   }
 }
+
+const beginsWrite = ({ step, after }: Observation): boolean =>
+  after.jobs.some(({ kind, cause }) => kind !== "apply" && cause === step);
 
 /** The step that begins a joint configuration differs from one that only commits a write, for example. */
 function nameSituation({ op, message, job }: PlannedStep, observation: Observation): string {

@@ -178,10 +178,16 @@ const catchUp: Act = (stage) => settleStage(stage);
 
 const calm = [elect(1), commit];
 const hasLearner = [...calm, joinAsLearner];
-const lagging = [...calm, without(3, commit, commit)];
-const replaceLeader = without(1, elect(2), commit);
-const diverged = [...calm, propose, propose, replaceLeader];
-const changeIsLost = [...calm, ask("remove", lastVoterOf), replaceLeader];
+
+// The acts that these take come before the absent member returns. It would catch up while a snapshot takes its time.
+const lag = (...acts: Act[]): Act[] => [...calm, without(3, commit, commit, ...acts)];
+const replaceLeader = (acts: Act[]): Act => without(1, elect(2), commit, ...acts);
+const diverge = (...acts: Act[]): Act[] => [...calm, propose, propose, replaceLeader(acts)];
+const loseChange = (...acts: Act[]): Act[] => [
+  ...calm,
+  ask("remove", lastVoterOf),
+  replaceLeader(acts),
+];
 
 type Row = [string, number[], RemovableName[], Act[], Act[]];
 
@@ -199,7 +205,7 @@ const rows: Row[] = [
   ["requests at a follower",       [3],          [],                               calm, [askAt(lastVoterOf)]],
   ["requests at a learner",        [1, 3],       ["addLearner"],                   hasLearner, [askAt(spareOf)]],
   ["a transfer",                   [2, 3],       ["transfer"],                     calm, [transfer]],
-  ["a snapshot amid writes",       [1, 3],       ["compact"],                      calm, [propose, compact, commit]],
+  ["a snapshot amid writes",       [1, 3],       ["compact"],                      calm, [commit, propose, compact, commit]],
 
   ["joining",                      [1, 2, 3],    ["add"],                          calm, [join]],
   ["joining by snapshot",          [2],          ["add", "compact"],               [...calm, compact], [join]],
@@ -219,12 +225,12 @@ const rows: Row[] = [
   ["finishing a removal",          [4],          ["remove"],                       [...calm, without(4, begin("remove", lastVoterOf))], [catchUp]],
   ["rejoining",                    [3],          ["rejoin"],                       [...calm, leave], [change("add", lastVoterOf)]],
 
-  ["catching up",                  [3],          [],                               lagging, [catchUp]],
-  ["catching up by snapshot",      [3],          ["compact"],                      [...lagging, compact], [catchUp]],
-  ["repairing a log",              [3],          [],                               diverged, [catchUp]],
-  ["repairing a log by snapshot",  [3],          ["compact"],                      [...diverged, compact], [catchUp]],
-  ["undoing a change",             [3],          ["remove"],                       changeIsLost, [catchUp]],
-  ["undoing a change by snapshot", [3],          ["remove", "compact"],            [...changeIsLost, compact], [catchUp]],
+  ["catching up",                  [3],          [],                               lag(), [catchUp]],
+  ["catching up by snapshot",      [3],          ["compact"],                      lag(compact), [catchUp]],
+  ["repairing a log",              [3],          [],                               diverge(), [catchUp]],
+  ["repairing a log by snapshot",  [3],          ["compact"],                      diverge(compact), [catchUp]],
+  ["undoing a change",             [3],          ["remove"],                       loseChange(), [catchUp]],
+  ["undoing a change by snapshot", [3],          ["remove", "compact"],            loseChange(compact), [catchUp]],
 ];
 
 export const sweepScenarios: readonly SweepScenario[] = rows.map(

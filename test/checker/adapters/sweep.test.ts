@@ -3,6 +3,7 @@
 import { sumBy } from "es-toolkit";
 import { expect, test } from "vitest";
 
+import { lastIndexOf } from "#checker/adapters/run/member-state.ts";
 import type { Run } from "#checker/adapters/run/run.ts";
 import type { Step } from "#checker/adapters/run/schedule.ts";
 import type { SearchOptions } from "#checker/adapters/search/search.ts";
@@ -71,7 +72,7 @@ slowTest("a sole voter crashes before and after each job of a write", async (con
     seed: getTestSeed(context),
     steps: 10_000,
     members: [1],
-    without: onlyFaults("restart"),
+    without: [...onlyFaults("restart"), "compact"],
   });
   const swept = runs.filter(({ ingredients }) => ingredients.startsWith("a write,restart"));
   expect([...new Set(swept.map(({ run }) => listStepsBeforeRestart(run)))].sort()).toStrictEqual([
@@ -81,6 +82,48 @@ slowTest("a sole voter crashes before and after each job of a write", async (con
   ]);
 });
 
+slowTest.for([
+  ["lists its jobs", []],
+  ["only stalls", ["finish"]],
+] as const)("a leader that %s loses a write that its follower has", async ([, lacks], context) => {
+  const { runs } = await collectRuns(textbookCommand("plain", "sendsEarly"), {
+    seed: getTestSeed(context),
+    steps: 15_000,
+    members: [2],
+    without: [...onlyFaults("lost write"), ...lacks],
+  });
+  const logLengths = runs
+    .filter(({ ingredients }) => ingredients === "a write,lost write")
+    .map(({ run }) => {
+      const restart = run.observations.findIndex(({ order }) => order.step?.op === "restart");
+      const past = run.observations.slice(0, restart + 1);
+      const states = [1, 2].map((id) => past.findLast(({ member }) => member === id)!.after);
+      return `${past.at(-1)!.member}: ${states.map(({ log }) => lastIndexOf(log!)).join()}`;
+    });
+  expect(logLengths).toContain("1: 3,4");
+});
+
+slowTest(
+  "followers that answer only in a tick commit writes before a recovery",
+  async (context) => {
+    const countCommits = async (...switches: string[]): Promise<number> => {
+      const { runs } = await collectRuns(textbookCommand("plain", ...switches), {
+        seed: getTestSeed(context),
+        steps: 20_000,
+        members: [3],
+        without: ["sweep"],
+      });
+      const duringFaults = runs.flatMap(({ run }) =>
+        run.observations.filter(({ step }) => step <= (run.recovery?.start ?? Infinity)),
+      );
+      return duringFaults.filter(
+        ({ before, after }) => after.isLeader && after.commit! > before.commit!,
+      ).length;
+    };
+    expect(await countCommits("answersInTick")).toBeGreaterThan((await countCommits()) / 2);
+  },
+);
+
 slowTest("each scenario comes about, and each fault strikes", async (context) => {
   const options = { seed: getTestSeed(context), steps: 30_000 };
   const { runs, sweep } = await collectRuns(textbookCommand("plain"), options);
@@ -88,8 +131,7 @@ slowTest("each scenario comes about, and each fault strikes", async (context) =>
   expect(reached.map(({ name }) => name)).toStrictEqual(sweepScenarios.map(({ name }) => name));
 
   const struck = new Set(runs.flatMap(({ ingredients }) => ingredients.split(",")));
-  // Slow jobs take the place of stalls.
-  expect(sweepFaultNames.filter((name) => !struck.has(name))).toStrictEqual(["stall"]);
+  expect(sweepFaultNames.filter((name) => !struck.has(name))).toStrictEqual([]);
   expect(sumBy(sweep!.scenarios, ({ tried }) => tried)).toBeLessThan(runs.length);
 });
 
@@ -117,7 +159,7 @@ slowTest(
     );
     expect(code).toBe(0);
     expect(unwrap(out)).toMatch(
-      /Swept [\d,]+ of the [\d,]+ ways in which one of 15 faults can strike/,
+      /Swept [\d,]+ of the [\d,]+ ways in which one of 9 faults can strike/,
     );
     expect(unwrap(out)).toMatch(
       /Never the scenarios .*"catching up by snapshot".* a snapshot that arrives/,

@@ -11,6 +11,8 @@ export class Server {
   jobCount = 0;
   writes = [];
   reads = [];
+  /** The messages that leave with the next tick. */
+  postponed = [];
   /** What it has to report with its next answer. */
   events = createEvents();
 
@@ -109,6 +111,7 @@ export class Server {
 
   transmit(message) {
     if (message.to === this.raft.id) this.raft.receive(message);
+    else if (this.switches.answersInTick && message.type === "Stored") this.postponed.push(message);
     else this.events.sent.push(message);
   }
 
@@ -145,6 +148,7 @@ export class Server {
   // Clients
 
   tick() {
+    this.events.sent.push(...this.postponed.splice(0));
     for (const client of this.writes) client.ticksLeft -= 1;
     this.raft.tick();
   }

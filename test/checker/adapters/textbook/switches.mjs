@@ -25,6 +25,7 @@ const designs = {
 /** These are correct too, but make a search slower. Each is off unless an argument names it. */
 const tunings = {
   closeTimeouts: "The timeouts spread over a single tick, so that most of them collide",
+  answersInTick: "A follower answers an append only in its next tick",
 };
 
 /** Mistakes of the library or of its adapter. Each is off unless an argument names it. */
