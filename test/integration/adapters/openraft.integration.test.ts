@@ -10,14 +10,12 @@ import { afterAll, expect } from "vitest";
 
 import { isConfirmed } from "#checker/answer/real-code.ts";
 import type { AdapterAnswer } from "#checker/adapters/protocol/schema.ts";
+import type { PropertyName } from "#checker/adapters/run/properties.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
 import { extendedTest } from "#test/support/suite.ts";
-import {
-  buildOpenraftAdapter,
-  runCargo,
-  undoneOpenraftFixes,
-} from "#test/tools/adapters/openraft.ts";
+import type { openraftBugs } from "#test/tools/adapters/openraft-bugs.ts";
+import { buildOpenraftAdapter, runCargo } from "#test/tools/adapters/openraft.ts";
 import { searchCommand } from "#test/tools/adapters/search.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "quorate-"));
@@ -37,10 +35,15 @@ function ask(size: number, ...commands: readonly Command[]): AdapterAnswer {
 
 const timeOut = Array<Command>(16).fill(["tick"]);
 
-extendedTest("only a tick moves the clock", () => {
+extendedTest("only ticks make a member time out", () => {
   const reads = Array.from({ length: 1000 }, (_, i): Command => ["read", i + 1]);
   expect(ask(3, ...reads)).toMatchObject({ candidate: false, unknown: [1000] });
   expect(ask(3, ...timeOut)).toMatchObject({ candidate: true });
+});
+
+extendedTest("writes that follow each other are answered without a tick", () => {
+  const writes: Command[] = [...timeOut, ["propose", 7], ["propose", 8]];
+  expect(ask(1, ...writes)).toMatchObject({ applied: [7, 8], acked: [8] });
 });
 
 extendedTest("a stalled member lists its job, which can finish or be lost", () => {
@@ -57,22 +60,31 @@ extendedTest("a panic in a task has its text and its place", () => {
 
 extendedTest("a short search of the library as released finds no violation", async (context) => {
   const options = { seed: getTestSeed(context), steps: 100_000 };
-  const { failures, statistics } = await searchCommand([build()], options);
+  const { failures, statistics, sweep } = await searchCommand([build()], options);
   expect(failures.map(({ run }) => run.violation!.message)).toStrictEqual([]);
   expect(statistics.exercised.writes).toBeGreaterThan(100);
+  // This library takes its time to compact a log, in which a member that lags must not catch up.
+  expect(sweep!.scenarios.filter(({ moments }) => moments === 0)).toStrictEqual([]);
 });
 
-extendedTest.for(undoneOpenraftFixes)(
-  "the default search finds $name",
-  async ({ name, violates }, context) => {
-    // A bug that breaks safety can also leave a cluster stuck, and the search stops at whichever comes first.
-    const skip = violates === "EventuallyRecovers" ? [] : (["EventuallyRecovers"] as const);
-    const options = { seed: getTestSeed(context), steps: 1_000_000, skip };
-    const { failures } = await searchCommand(["env", `BUG=${name}`, build()], options);
-    const confirmed = failures.filter(isConfirmed);
-    expect(confirmed.map(({ run }) => run.violation!.property)).toStrictEqual([violates]);
-  },
-);
+/** Each bug, and the properties of which it may violate one first. The benchmark has more bugs. */
+const undoneFixes: [keyof typeof openraftBugs, PropertyName[]][] = [
+  ["leader-resumes-401ea02d3", ["StateMachineSafety", "LeaderCompleteness"]],
+  ["leaver-never-campaigns-018c2ec9b", ["EventuallyRecovers"]],
+  ["needless-snapshot-unanswered-748e45575", ["EventuallyRecovers"]],
+  ["transfer-has-no-deadline-58074a3e9", ["EventuallyRecovers"]],
+  ["first-entry-counted-early-a9f696a91", ["CommittedOnMajority"]],
+  ["snapshot-keeps-clients-13df5b322", ["NoPanic"]],
+];
+
+extendedTest.for(undoneFixes)("the default search finds %s", async ([name, violates], context) => {
+  // A bug that breaks safety can also leave a cluster stuck, and the search stops at whichever comes first.
+  const skip = violates.includes("EventuallyRecovers") ? [] : (["EventuallyRecovers"] as const);
+  const options = { seed: getTestSeed(context), steps: 1_000_000, skip };
+  const { failures } = await searchCommand(["env", `BUG=${name}`, build()], options);
+  const confirmed = failures.filter(isConfirmed);
+  expect(confirmed.map(({ run }) => run.violation!.property)).toEqual([expect.toBeOneOf(violates)]);
+});
 
 extendedTest("Clippy has no complaint", () => {
   const example = join(repositoryRoot, "checker/examples/adapters/openraft");

@@ -1,12 +1,11 @@
 /** Builds the adapters in Go. That for etcd's library gets the library as it is, or with the planted bugs. */
 
 import { execFileSync } from "node:child_process";
-import { chmodSync, cpSync, readFileSync, readdirSync, writeFileSync } from "node:fs";
+import { chmodSync, cpSync, readdirSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
 
-import { chunk } from "es-toolkit";
-
 import { repositoryRoot } from "#test/support/repository.ts";
+import { plantBugs } from "./plant.ts";
 import { plantedBugs } from "./planted-bugs.ts";
 
 const example = join(repositoryRoot, "checker/examples/adapters/etcd");
@@ -43,7 +42,8 @@ export function buildPlantedAdapter(directory: string): string {
   // Go's cache of modules is read-only.
   for (const name of ["", ...readdirSync(copy, { recursive: true, encoding: "utf8" })])
     chmodSync(join(copy, name), 0o755);
-  plantBugs(copy);
+  declareBugVariable(copy);
+  plantBugs(copy, plantedBugs, (name) => `(bug == "${name}")`);
 
   const program = join(directory, "planted-adapter");
   go(source, "mod", "edit", `-replace=${library}=../raft`);
@@ -51,21 +51,10 @@ export function buildPlantedAdapter(directory: string): string {
   return program;
 }
 
-function plantBugs(copy: string): void {
+function declareBugVariable(copy: string): void {
   for (const folder of new Set(Object.values(plantedBugs).map(([file]) => dirname(file)))) {
     const name = { ".": "raft", "../adapter": "main" }[folder] ?? folder;
     const source = `package ${name}\n\nimport "os"\n\nvar bug = os.Getenv("BUG")\n`;
     writeFileSync(join(copy, folder, "bug.go"), source);
-  }
-  for (const [name, [file, ...edits]] of Object.entries(plantedBugs)) {
-    const path = join(copy, file);
-    let text = readFileSync(path, "utf8");
-    for (const [find, replacement] of chunk(edits, 2)) {
-      // A second place may be in the code of an earlier bug, where this one would never run.
-      if (text.split(find!).length !== 2)
-        throw new Error(`${name}: expected one place in ${file} with ${find}`);
-      text = text.replace(find!, replacement!.replaceAll(/\bON\b/g, `(bug == "${name}")`));
-    }
-    writeFileSync(path, text);
   }
 }

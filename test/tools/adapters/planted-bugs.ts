@@ -4,11 +4,10 @@
  * undoes that fix. Only the two stale reads are in v3.7.0 itself, and the copy has them only if they are on.
  */
 
-/** Replaces the one occurrence of `find`. In `replacement`, `$&` is that text, and ON tests whether the bug is on. Further pairs may follow. */
-type Edit = readonly [file: string, find: string, replacement: string, ...more: string[]];
+import type { BugEdit } from "./plant.ts";
 
 // prettier-ignore
-export const plantedBugs: Readonly<Record<string, Edit>> = {
+export const plantedBugs: Readonly<Record<string, BugEdit>> = {
   // Elections
   "uptodate-index-only": ["log.go", "our := l.lastEntryID()", "$&; if ON { their.term = our.term }"],
   "uptodate-term-only": ["log.go", "our := l.lastEntryID()", "$&; if ON { their.index = our.index }"],

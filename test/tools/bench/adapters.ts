@@ -8,7 +8,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import { uniq } from "es-toolkit";
+import { once, uniq } from "es-toolkit";
 
 import type { TestReport } from "#checker/adapters/report/schema.ts";
 import type { Run } from "#checker/adapters/run/run.ts";
@@ -18,6 +18,8 @@ import { textbookCommand } from "#test/checker/adapters/toy.ts";
 import { bundledCliCommand } from "#test/support/processes.ts";
 import { buildEtcdAdapter, buildPlantedAdapter, knownFolder } from "#test/tools/adapters/build.ts";
 import { neededBy } from "#test/tools/adapters/needed-by.ts";
+import { openraftBugs } from "#test/tools/adapters/openraft-bugs.ts";
+import { buildOpenraftAdapter } from "#test/tools/adapters/openraft.ts";
 import { plantedBugs } from "#test/tools/adapters/planted-bugs.ts";
 import { modelCommand, searchCommand } from "#test/tools/adapters/search.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
@@ -32,6 +34,7 @@ export interface AdapterBenchmarkOptions {
 export const listAdapterBenchmarks = (): string[] => [
   "speed",
   ...Object.keys(plantedBugs).map((bug) => `planted/${bug}`),
+  ...Object.keys(openraftBugs).map((bug) => `openraft/${bug}`),
   ...Object.keys(neededBy).map((ingredient) => `without/${ingredient}`),
   ...listBrokenVariants().map(({ name }) => `model/${name}`),
 ];
@@ -44,21 +47,27 @@ export async function measureAdapters(
   try {
     if (names.includes("speed")) measureSpeed(buildEtcdAdapter(directory), options.steps);
 
-    const bugs = Object.keys(plantedBugs).filter((bug) => names.includes(`planted/${bug}`));
-    const ingredients = (Object.keys(neededBy) as Ingredient[]).filter((ingredient) =>
-      names.includes(`without/${ingredient}`),
-    );
-    if (bugs.length + ingredients.length > 0) {
-      const adapter = buildPlantedAdapter(directory);
-      const plant = (bug: string): string[] =>
-        bug in plantedBugs ? ["env", `BUG=${bug}`, adapter] : textbookCommand("plain", bug);
+    const buildEtcd = once(() => buildPlantedAdapter(directory));
+    const buildOpenraft = once(() => buildOpenraftAdapter(mkdtempSync(join(directory, "rust-"))));
+    const plant = (bug: string): string[] => {
+      if (bug in plantedBugs) return ["env", `BUG=${bug}`, buildEtcd()];
+      if (bug in openraftBugs) return ["env", `BUG=${bug}`, buildOpenraft()];
+      return textbookCommand("plain", bug);
+    };
+
+    for (const [group, table] of Object.entries({ planted: plantedBugs, openraft: openraftBugs })) {
+      const bugs = Object.keys(table).filter((bug) => names.includes(`${group}/${bug}`));
       if (bugs.length > 0)
         await measureFinds(
           bugs.map((bug) => [bug, plant(bug)]),
           options,
         );
-      if (ingredients.length > 0) await measureNeeds(ingredients, plant, options);
     }
+
+    const ingredients = (Object.keys(neededBy) as Ingredient[]).filter((ingredient) =>
+      names.includes(`without/${ingredient}`),
+    );
+    if (ingredients.length > 0) await measureNeeds(ingredients, plant, options);
 
     const variants = listBrokenVariants().filter(({ name }) => names.includes(`model/${name}`));
     if (variants.length > 0)
@@ -119,7 +128,7 @@ async function measureNeeds(
   plant: (bug: string) => string[],
   { seeds, steps }: AdapterBenchmarkOptions,
 ): Promise<void> {
-  const printRow = startTable({ "move or fault": 29, bug: 32, seed: 4, with: 9, without: 9 });
+  const printRow = startTable({ "move or fault": 29, bug: 38, seed: 4, with: 9, without: 9 });
   for (const ingredient of ingredients) {
     const bug = neededBy[ingredient]!;
     const otherHalf = ingredient.startsWith("sweep/") ? "random" : "sweep";
