@@ -105,7 +105,7 @@ export class RaftChecks {
     const { index, term } = this.lastCommitted!;
     this.fail(
       "CommittedOnMajority",
-      `entry ${index} of term ${term} is committed, but only ${voters.length - lacking} of ${voters.length} voters have it, and the adapter's "limits" lack "own-quorums"`,
+      `entry ${index} of term ${term} is committed, but only ${voters.length - lacking} of ${voters.length} voters have it. Only a library with flexible quorums may declare "own-quorums"`,
       "",
       [asCommitter(this.#committer!, index)],
     );

@@ -11,6 +11,7 @@ import { sweepFaultNames } from "#checker/adapters/sweep/faults.ts";
 import { sweepScenarios } from "#checker/adapters/sweep/scenarios.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
 import { extendedTest, slowTest } from "#test/support/suite.ts";
+import { neededBy } from "#test/tools/adapters/needed-by.ts";
 import { searchCommand } from "#test/tools/adapters/search.ts";
 import { searchWithAdapter, testAdapter, textbookCommand, toyCommand, unwrap } from "./toy.ts";
 
@@ -164,6 +165,8 @@ slowTest(
     expect(unwrap(out)).toMatch(
       /Never the scenarios .*"catching up by snapshot".* a snapshot that arrives/,
     );
+    const missed = sweepScenarios.filter(({ name }) => unwrap(out).includes(`"${name}"`));
+    expect(unwrap(out)).toContain(`moments of ${sweepScenarios.length - missed.length} scenarios`);
     expect(unwrap(out)).toMatch(/Not checked snapshots.*, which no answer has shown/);
     expect(unwrap(out)).not.toMatch(/\d snapshots?|holds/);
   },
@@ -189,6 +192,11 @@ slowTest("what is left out is in no run", async (context) => {
   );
   const messages = runs.flatMap(({ run }) => run.network.sent);
   expect(messages.filter(({ deliveries }) => deliveries > 1)).toHaveLength(0);
+});
+
+test("the benchmark has a bug for each fault", () => {
+  const measured = Object.keys(neededBy).filter((name) => name.startsWith("sweep/"));
+  expect(measured).toStrictEqual(sweepFaultNames.map((name) => `sweep/${name}`).sort());
 });
 
 test.for([

@@ -203,6 +203,16 @@ test("a long table keeps an election, and the row after a gap shows what has cha
   );
 });
 
+test("a follower that answers in a tick does not time out", () => {
+  const run = new ScriptedRun();
+  elect(run);
+  run.deliver(run.take("tick", 2, { sends: ["Stored 1"] }), 1, { commit: 0, log: [1] });
+  run.deliver(run.take("tick", 3, { sends: ["PreVote 1", "PreVote 2"] }), 1, { log: [1, 1] });
+  const events = listEvents(run.finish()).join("\n");
+  expect(events).toMatch(/^2 sends Stored$/m);
+  expect(events).toMatch(/^member 3 times out/m);
+});
+
 test("a note names its member", () => {
   const run = new ScriptedRun();
   run.take("restart", 2, { note: "3 entries" });

@@ -1,7 +1,10 @@
 /**
- * For moves of the random runs and faults of the sweep, a bug that takes longer to find without it. Each half of the
- * search is measured alone, since the other would often find the bug first. A bug is one of planted-bugs.ts, or else a
- * switch of the textbook Raft. The steps vary tenfold with the seed, so compare several.
+ * For each move of the random runs and each fault of the sweep, a bug that takes longer to find without it. A move
+ * that is a single command has no row, since each command that an adapter lists must be given.
+ *
+ * Each half of the search is measured alone, since the other would often find the bug first. A bug is one of
+ * planted-bugs.ts or openraft-bugs.ts, or else a switch of the textbook Raft. The steps vary tenfold with the seed, so
+ * compare several.
  */
 
 import type { Ingredient } from "#checker/adapters/search/permission.ts";
@@ -19,12 +22,13 @@ export const neededBy: Readonly<Partial<Record<Ingredient, string>>> = {
   "random/resume": "ignored-snapshot-acks-log",
   "random/straggler": "transfer-skips-log-check",
   "random/usurp": "read-any-ack",
-  "sweep/crash": "sole-voter-acks-early-437bcb8",
   "sweep/delay": "stale-append",
   "sweep/failed job": "ignoresWriteError",
+  "sweep/isolation": "stale-append",
+  "sweep/lost write": "first-entry-counted-early-a9f696a91",
   "sweep/read": "sole-voter-reads-early-b8a3280",
-  "sweep/restart from a snapshot": "learners-next-lost",
-  "sweep/slow job": "repliesEarly",
-  "sweep/timeout": "campaigns-before-applying",
+  "sweep/restart": "restart-drops-joint-e515a67",
+  "sweep/slow job": "readsUnapplied",
+  "sweep/timeout": "campaigns-during-restore",
   "sweep/transfer": "timeout-now-skips-checks",
 };

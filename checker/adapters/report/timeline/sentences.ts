@@ -27,7 +27,7 @@ const maxNoteLength = 70;
 export function describeStep(step: PlacedStep): string {
   const sent = step.sent.filter(({ from }) => from === step.member);
   const sends =
-    sent.length > 0 && !isLeadersTimer(step) && `sends ${nameMessages(sent).join(", ")}`;
+    sent.length > 0 && !isRoutineTimer(step) && `sends ${nameMessages(sent).join(", ")}`;
   const effects = compact([...listEffects([step], false), sends]);
   const origin =
     step.delivered && step.delivered.sendStep >= 0
@@ -151,7 +151,14 @@ function describeDeliveries(steps: Steps, origin: string | undefined): string {
 
 export const isTimer = ({ op }: PlacedStep): boolean => op === "timeout" || op === "tick";
 
-const isLeadersTimer = (step: PlacedStep): boolean => isTimer(step) && stateBefore(step).leader;
+/** A leader's timer sends heartbeats. A follower's may send its leader a late answer. */
+function isRoutineTimer(step: PlacedStep): boolean {
+  if (!isTimer(step)) return false;
+  const [before, after] = [stateBefore(step), stateAfter(step)];
+  const campaigns = after.leader || after.candidate || after.term !== before.term;
+  const answers = step.sent.length > 0 && step.sent.every(({ to }) => step.before.get(to)!.leader);
+  return before.leader || (answers && !campaigns);
+}
 
 /** A bare "3 times out" would read as a count. */
 const tellTimeout = ({ member }: PlacedStep): string => `member ${member} times out`;
@@ -159,9 +166,9 @@ const tellTimeout = ({ member }: PlacedStep): string => `member ${member} times 
 function describeTimer(steps: Steps, times: string): string {
   const step = steps[0]!;
   const { op, member, sent } = step;
-  if (isLeadersTimer(step) && sent.length > 0)
+  if (isRoutineTimer(step) && sent.length > 0)
     return `${member} sends ${formatList(listTypes(sent))}${times}`;
-  if (isLeadersTimer(step) && op === "timeout") return `${member} waits`;
+  if (isRoutineTimer(step) && op === "timeout") return `${member} waits`;
   if (sent.length > 0 || op === "timeout") return tellTimeout(step) + times;
   return `${member} waits for ${formatCountWithNoun(
     sumBy(steps, ({ arg }) => arg),
