@@ -83,21 +83,13 @@ const oneOfEachKind = [
   "no-append-after-heartbeat",
 ];
 
-/** A million steps find these with some seeds or with none, so only the benchmark tries them. */
-const onlyMeasured = [
-  "campaigns-before-applying",
-  "old-append-acks-entries",
-  "unstable-not-truncated",
-  "snapshot-matches-later-term",
-  "old-append-rejected-8e6b989",
-  "campaign-checks-first-entry-dd721e1",
-  "repeated-read-takes-old-acks-63903dd",
-];
+/** A million steps seldom find these, so only the benchmark tries them. */
+const onlyMeasured = ["snapshot-matches-later-term", "old-append-rejected-8e6b989"];
 
-/** A million steps find these with some seeds, but the default seed needs up to 1.8 million. */
+/** The default seed needs 1.5 to 2.1 million steps for these. */
 const stepsByBug: Record<string, number> = {
-  "snapshot-drops-suffix": 2_000_000,
-  "snapshot-keeps-unstable": 2_000_000,
+  "snapshot-commits-suffix": 2_000_000,
+  "snapshot-drops-suffix": 3_000_000,
   "stable-despite-term-ee0757a": 3_000_000,
 };
 
