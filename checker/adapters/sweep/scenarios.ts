@@ -179,7 +179,7 @@ const catchUp: Act = (stage) => settleStage(stage);
 const calm = [elect(1), commit];
 const hasLearner = [...calm, joinAsLearner];
 
-// The acts that these take come before the absent member returns. It would catch up while a snapshot takes its time.
+// In these prologues, `acts` happen while a member is still away. Otherwise it could catch up before a slow compaction ends.
 const lag = (...acts: Act[]): Act[] => [...calm, without(3, commit, commit, ...acts)];
 const replaceLeader = (acts: Act[]): Act => without(1, elect(2), commit, ...acts);
 const diverge = (...acts: Act[]): Act[] => [...calm, propose, propose, replaceLeader(acts)];

@@ -67,24 +67,28 @@ extendedTest("a short search of the library as released finds no violation", asy
   expect(sweep!.scenarios.filter(({ moments }) => moments === 0)).toStrictEqual([]);
 });
 
-/** Each bug, and the properties of which it may violate one first. The benchmark has more bugs. */
-const undoneFixes: [keyof typeof openraftBugs, PropertyName[]][] = [
-  ["leader-resumes-401ea02d3", ["StateMachineSafety", "LeaderCompleteness"]],
-  ["leaver-never-campaigns-018c2ec9b", ["EventuallyRecovers"]],
-  ["needless-snapshot-unanswered-748e45575", ["EventuallyRecovers"]],
-  ["transfer-has-no-deadline-58074a3e9", ["EventuallyRecovers"]],
-  ["first-entry-counted-early-a9f696a91", ["CommittedOnMajority"]],
-  ["snapshot-keeps-clients-13df5b322", ["NoPanic"]],
+/**
+ * Each bug, the property that it must violate, and others that it can violate first. Those are skipped, since the
+ * search would stop at them. The benchmark has more bugs.
+ */
+const undoneFixes: [keyof typeof openraftBugs, PropertyName, PropertyName[]][] = [
+  ["leader-resumes-401ea02d3", "StateMachineSafety", ["EventuallyRecovers", "LeaderCompleteness"]],
+  ["leaver-never-campaigns-018c2ec9b", "EventuallyRecovers", []],
+  ["needless-snapshot-unanswered-748e45575", "EventuallyRecovers", []],
+  ["transfer-has-no-deadline-58074a3e9", "EventuallyRecovers", []],
+  ["first-entry-counted-early-a9f696a91", "CommittedOnMajority", ["EventuallyRecovers"]],
+  ["snapshot-keeps-clients-13df5b322", "NoPanic", ["EventuallyRecovers"]],
 ];
 
-extendedTest.for(undoneFixes)("the default search finds %s", async ([name, violates], context) => {
-  // A bug that breaks safety can also leave a cluster stuck, and the search stops at whichever comes first.
-  const skip = violates.includes("EventuallyRecovers") ? [] : (["EventuallyRecovers"] as const);
-  const options = { seed: getTestSeed(context), steps: 1_000_000, skip };
-  const { failures } = await searchCommand(["env", `BUG=${name}`, build()], options);
-  const confirmed = failures.filter(isConfirmed);
-  expect(confirmed.map(({ run }) => run.violation!.property)).toEqual([expect.toBeOneOf(violates)]);
-});
+extendedTest.for(undoneFixes)(
+  "the default steps find %s",
+  async ([name, violates, skip], context) => {
+    const options = { seed: getTestSeed(context), steps: 1_000_000, skip };
+    const { failures } = await searchCommand(["env", `BUG=${name}`, build()], options);
+    const confirmed = failures.filter(isConfirmed);
+    expect(confirmed.map(({ run }) => run.violation!.property)).toStrictEqual([violates]);
+  },
+);
 
 extendedTest("Clippy has no complaint", () => {
   const example = join(repositoryRoot, "checker/examples/adapters/openraft");

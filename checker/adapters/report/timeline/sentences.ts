@@ -156,7 +156,7 @@ function isRoutineTimer(step: PlacedStep): boolean {
   if (!isTimer(step)) return false;
   const [before, after] = [stateBefore(step), stateAfter(step)];
   const campaigns = after.leader || after.candidate || after.term !== before.term;
-  const answers = step.sent.length > 0 && step.sent.every(({ to }) => step.before.get(to)!.leader);
+  const answers = step.sent.length > 0 && step.sent.every(({ to }) => step.before.get(to)?.leader);
   return before.leader || (answers && !campaigns);
 }
 
