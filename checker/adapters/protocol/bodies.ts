@@ -4,18 +4,31 @@
  * reorders the keys of {"2":…,"1":…}.
  */
 
+import type { ReportedMessage } from "./schema.ts";
+
 const [quote, backslash, comma, colon, openBracket, closeBracket, openBrace, closeBrace] =
   Buffer.from('"\\,:[]{}');
 
 /** The depth of a field of the answer, and that of a field of a message: `{"sent":[{"body":`. */
 const [answerDepth, messageDepth] = [1, 3];
 
+/** Is part of each way to write a safe integer in JSON, apart from the way in which it is printed. */
+const oddNumber = /\d[.eE]|-0/;
+
 /**
  * Returns the text of each `sent[].body`.
  *
  * @param line - Valid JSON that matches the schema of an answer.
+ * @param sent - Its messages, as parsed.
  */
-export function cutBodies(line: string): string[] {
+export function cutBodies(line: string, sent: readonly ReportedMessage[]): string[] {
+  // Each kit writes a message's position as its body, and reading all of the line again would take long.
+  const arePositions =
+    sent.every(({ body }) => Number.isSafeInteger(body)) && !oddNumber.test(line);
+  return arePositions ? sent.map(({ body }) => `${body as number}`) : scanBodies(line);
+}
+
+function scanBodies(line: string): string[] {
   let bodies: string[] = [];
   let depth = 0;
   let messages = 0;
@@ -57,7 +70,8 @@ function findClosingQuote(line: string, start: number): number {
 /** Tests whether the string between two quotes is a key, which may be spelled with escapes. */
 function isKey(key: string, line: string, start: number, end: number): boolean {
   if (end - start - 1 === key.length) return line.startsWith(key, start + 1);
-  return end - start > key.length + 5 && JSON.parse(line.slice(start, end + 1)) === key;
+  const text = line.slice(start, end + 1);
+  return text.includes("\\") && JSON.parse(text) === key;
 }
 
 /** V8's slice of a string keeps all of that in memory, and the search remembers bodies for hours. */

@@ -56,7 +56,7 @@ export function parseMemberAnswer(line: string, command: Command): AdapterAnswer
   const answer = parseAnswer(line, command) as AdapterAnswer;
   const { sent } = answer;
   if (sent?.length)
-    cutBodies(line).forEach((body, i) => ((sent[i] as { body: unknown }).body = body));
+    cutBodies(line, sent).forEach((body, i) => ((sent[i] as { body: unknown }).body = body));
   return answer;
 }
 

@@ -19,7 +19,9 @@ import { isRunning, searchWithAdapter, soloCommand, testAdapter } from "./toy.ts
 test("a body comes back byte for byte", async (context) => {
   const odd = [
     "9007199254740993",
+    "7",
     "1.0",
+    "1E2",
     "-0",
     "1e400",
     '{"2":1, "1":[{"body":"}"}]}',
