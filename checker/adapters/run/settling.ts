@@ -3,11 +3,13 @@
  * is left waiting. A function returns false or null if nothing more can be demanded, as `reachGoal` does.
  */
 
+import { isSubset } from "es-toolkit";
+
 import { formatCountWithNoun } from "#traces/util/format.ts";
 import type { CalmCluster } from "./calm-cluster.ts";
 import type { ClientRequest } from "./client-checks.ts";
 import { formatMemberIds, reachGoal } from "./goals.ts";
-import { hasOpenEntry, reportedTermAt } from "./member-state.ts";
+import { hasOpenEntry, reportedTermAt, type MemberState } from "./member-state.ts";
 import { countRounds } from "./rounds.ts";
 import type { RecoveryCost } from "./run.ts";
 import { isSameSet } from "./voter-checks.ts";
@@ -97,17 +99,20 @@ export async function writeToAll(cluster: CalmCluster): Promise<boolean> {
 async function agreeOnVoters(cluster: CalmCluster): Promise<boolean> {
   const { states } = cluster.run;
   const listDissenters = (): number[] =>
-    cluster.listLeaderAndFollowers().filter((id) => {
-      const [own, leaders] = [states[id]!.voters, states[cluster.leader]!.voters];
-      return own !== undefined && leaders !== undefined && !isSameSet(own, leaders);
-    });
+    cluster.listLeaderAndFollowers().filter((id) => dissents(states[id]!, states[cluster.leader]!));
 
   return reachGoal(cluster, {
     name: "voters",
     isReached: () => listDissenters().length === 0,
     describeLack: () =>
-      `the leader's voters are not adopted by ${formatMemberIds(listDissenters())}`,
+      `the leader's voters and learners are not adopted by ${formatMemberIds(listDissenters())}`,
   });
+}
+
+/** A library may keep its learners out of the log, so that only the leader knows them. */
+function dissents(follower: MemberState, { voters, learners = [] }: MemberState): boolean {
+  if (follower.voters === undefined || voters === undefined) return false;
+  return !isSameSet(follower.voters, voters) || !isSubset(learners, follower.learners ?? []);
 }
 
 /**

@@ -1,5 +1,7 @@
 /** What a cluster must manage once it has recovered. A fault may have left a library unable to do just one of these. */
 
+import { intersection, without } from "es-toolkit";
+
 import { sometimes } from "#checker/methods/random.ts";
 import type { CalmCluster } from "./calm-cluster.ts";
 import { lastingTimeouts, reachGoal } from "./goals.ts";
@@ -101,12 +103,19 @@ async function askFollowers(cluster: CalmCluster): Promise<boolean> {
   return transferLeadership(cluster, true);
 }
 
-/** @param isForwarded - Whether the heir is asked, and not the leader. */
+/** @param isForwarded - Whether a learner is asked, or else a follower, and not the leader. */
 async function transferLeadership(cluster: CalmCluster, isForwarded = false): Promise<boolean> {
   const heirs = listOtherVoters(cluster);
   if (heirs.length === 0) return true;
 
   const heir = cluster.random.pick(heirs);
+  const drawn = isForwarded ? cluster.random.shuffle(cluster.running) : [];
+  const findAsked = (): number => {
+    const { learners } = cluster.run.states[cluster.leader]!;
+    const followers = without(cluster.listLeaderAndFollowers(), cluster.leader);
+    const candidates = intersection(drawn, followers);
+    return candidates.find((id) => learners?.includes(id)) ?? candidates[0] ?? cluster.leader;
+  };
   // The heir may hand over again within the same tick.
   let checked = cluster.run.observations.length;
   const hasLed = (): boolean => {
@@ -117,7 +126,7 @@ async function transferLeadership(cluster: CalmCluster, isForwarded = false): Pr
   const isTransferred = await reachGoal(cluster, {
     name: "transfer",
     isReached: hasLed,
-    ask: () => cluster.act("transfer", isForwarded ? heir : cluster.leader, heir),
+    ask: () => cluster.act("transfer", findAsked(), heir),
     describeLack: () => `no transfer to member ${heir} succeeds`,
   });
   return isTransferred && writeToAll(cluster);

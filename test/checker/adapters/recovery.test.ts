@@ -1,4 +1,4 @@
-/** What a recovery demands, and of which clusters. A scripted cluster never moves, so each demand on it fails. */
+/** What a recovery demands, and of which clusters. A scripted cluster at most applies writes, so each other demand on it fails. */
 
 import { describe, expect, test } from "vitest";
 
@@ -77,6 +77,38 @@ test.for([
     recover(run, { seed: 0, down: [], tasks: [] }),
   );
   expect(run.violation?.message).toMatch(/^what the leader has committed does not reach member 4/);
+});
+
+describe("a cluster that has applied a new write", () => {
+  const recoverWith = async (views: Views, hello = {}, tasks: "forward"[] = []) => {
+    const state = { term: 1, log: [1], commit: 1, voters: [1, 2, 3] };
+    const script = [1, 2, 3, 4].map((id): ScriptLine => [
+      `tick at ${id}`,
+      { ...state, leader: id === 1, ...views[id] },
+    ]);
+    return runScript(script, hello, (run) => recover(run, { seed: 0, down: [], tasks }), true);
+  };
+
+  test("must have forgotten a learner that its leader does not know", async () => {
+    const { run } = await recoverWith({ 2: { learners: [4] } });
+    expect(run.violation?.message).toMatch(/^the leader's voters and learners .* by member 2/);
+  });
+
+  test("may have a learner that only its leader knows", async () => {
+    const { run } = await recoverWith({ 1: { learners: [4] }, 2: { learners: [] } });
+    expect(run.violation).toBeUndefined();
+  });
+
+  test.for([
+    ["a learner", [4], [4]],
+    ["a follower", [], [2, 3]],
+  ] as const)("is asked for a transfer at %s", async ([, learners, expected]) => {
+    const hello = { ops: ["transfer"], forwards: ["transfer"] };
+    const { run, commands } = await recoverWith({ 1: { learners } }, hello, ["forward"]);
+    expect(run.violation?.message).toMatch(/^no transfer to member [23] succeeds/);
+    const asked = new Set(commands.filter(({ op }) => op === "transfer").map((c) => c.member));
+    expect([...asked]).toStrictEqual([expect.toBeOneOf([...expected])]);
+  });
 });
 
 describe('the limit "two-voters"', () => {

@@ -17,11 +17,13 @@ const noEvents = { sent: [], acked: [], refused: [], unknown: [], reads: [] };
  * Members 1 to 3 are voters. There is a spare if a command goes to member 4.
  *
  * @param drive - Takes further steps, which change nothing.
+ * @param appliesWrites - If set, each member's next answer has applied all writes.
  */
 export async function runScript(
   script: readonly ScriptLine[],
   hello: Partial<Hello> = {},
   drive?: (run: Run) => Promise<void>,
+  appliesWrites = false,
 ) {
   const commands: Command[] = [];
   const answers: Partial<AdapterAnswer>[] = [];
@@ -31,7 +33,8 @@ export async function runScript(
     commands.push(command);
     if (op === "reset") return "{}";
     answers[member] = { applied: [], leader: false, ...answers[member], ...noEvents, ...changes };
-    return JSON.stringify(answers[member]);
+    const applied = commands.filter(({ op }) => op === "propose").map(({ arg }) => arg);
+    return JSON.stringify({ ...answers[member], ...(appliesWrites && { applied }) });
   };
   const lane = { ask: (batch: readonly Command[]) => Promise.resolve(batch.map(answer)) };
 
