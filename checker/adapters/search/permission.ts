@@ -18,20 +18,24 @@ export type RemovableName = keyof typeof removableParts | OptionalOp;
 export const removableNames = [...Object.keys(removableParts), ...removableOps] as RemovableName[];
 
 /** The benchmark also leaves out single moves of the random runs and faults of the sweep, to see what needs them. */
-export type Ingredient = RemovableName | `random/${string}` | `sweep/${string}`;
+export type Ingredient = RemovableName | "overtaking" | `random/${string}` | `sweep/${string}`;
 
 export type Permission = (name: Ingredient) => boolean;
 
 /** Each of these is useless without the others that it names. A member may stop after a failed job. */
 const prerequisites: Partial<Record<Ingredient, readonly Ingredient[]>> = {
   rejoin: ["add", "remove"],
+  overtaking: ["late"],
   "random/rare": ["late"],
   finish: ["stall"],
   fail: ["stall", "restart"],
 };
 
 /** @throws UsageError if `without` names something that the adapter lacks anyway, or leaves nothing to do. */
-export function createPermission({ ops }: Hello, without: readonly Ingredient[]): Permission {
+export function createPermission(
+  { ops, network }: Hello,
+  without: readonly Ingredient[],
+): Permission {
   const lacking = optionalOps.filter((op) => !ops?.includes(op));
   const needless = lacking.find((op) => without.includes(op));
   if (needless !== undefined)
@@ -42,6 +46,7 @@ export function createPermission({ ops }: Hello, without: readonly Ingredient[])
     throw new UsageError("--without sweep,random leaves nothing to search.");
 
   const excluded = new Set([...without, ...lacking]);
+  if (network === "stream") excluded.add("overtaking");
   for (const [name, needs] of Object.entries(prerequisites))
     if (needs?.some((need) => excluded.has(need))) excluded.add(name as Ingredient);
   return (name) => !excluded.has(name);

@@ -206,9 +206,7 @@ export async function straggle(nemesis: Nemesis, leader: number): Promise<void> 
   const straggler = random.pick(followers);
 
   const start = run.nextStepId;
-  if (nemesis.profile.moves.includes("compact") && random.happens(rarely))
-    await compactAmidWrites(nemesis, straggler, leader);
-  else await cutOffAmidRequest(nemesis, straggler, leader);
+  await cutOffAmidRequest(nemesis, straggler, leader);
 
   const isHeld: DeliveryFilter = ({ from, to, cause }) =>
     (from === straggler || to === straggler) && (cause >= start || nemesis.isStream);
@@ -220,19 +218,6 @@ export async function straggle(nemesis: Nemesis, leader: number): Promise<void> 
   if (!run.stalled.has(straggler)) return;
   await nemesis.act("sync", straggler);
   await release(nemesis, isHeld);
-}
-
-/** The others commit the first of a few writes, and the leader takes a snapshot that ends before the rest. */
-async function compactAmidWrites(
-  nemesis: Nemesis,
-  straggler: number,
-  leader: number,
-): Promise<void> {
-  const { run, random } = nemesis;
-  for (let left = random.pick([2, 3]); left > 0; left -= 1)
-    await nemesis.act("propose", leader, run.nextRequest);
-  await flush(nemesis, difference(run.members, [straggler]), watchCommits(run));
-  await nemesis.act("compact", leader);
 }
 
 async function cutOffAmidRequest(

@@ -3,9 +3,10 @@
 import { hasOpenEntry } from "#checker/adapters/run/member-state.ts";
 import { flush, passTime } from "#checker/adapters/search/deliveries.ts";
 import { runElection, raiseTerm } from "#checker/adapters/search/elections.ts";
-import type { RemovableName } from "#checker/adapters/search/permission.ts";
-import type { ChangeName } from "#checker/adapters/search/profile.ts";
+import type { Ingredient } from "#checker/adapters/search/permission.ts";
+import { changeNames, type ChangeName } from "#checker/adapters/search/profile.ts";
 import { listTargets } from "#checker/adapters/search/requests.ts";
+import { delaySnapshot, delayWrites } from "./needless-snapshot.ts";
 import type { Stage } from "./stage.ts";
 
 /** Returns whether it has reached its goal. */
@@ -15,7 +16,7 @@ export interface SweepScenario {
   readonly name: string;
   /** The numbers of voters. */
   readonly sizes: readonly number[];
-  readonly needs: readonly RemovableName[];
+  readonly needs: readonly Ingredient[];
   /** No fault strikes here. */
   readonly prologue: readonly Act[];
   readonly acts: readonly Act[];
@@ -126,6 +127,15 @@ const change =
     return settleStage(stage, () => hasChanged(stage, op, target));
   };
 
+/** Asks for a change of any kind, if one is possible, and does not wait for it. */
+const askForChange: Act = async (stage) => {
+  const listFor = (op: ChangeName): number[] => listTargets(stage, op, leaderOf(stage));
+  const ops = changeNames.filter((op) => stage.may(op) && listFor(op).length > 0);
+  if (ops.length === 0) return false;
+  const op = stage.random.pick(ops);
+  return ask(op, () => stage.random.pick(listFor(op)))(stage);
+};
+
 /** Takes a change only as far as the leader's voters show it, so a joint configuration is not yet left. */
 const begin =
   (op: ChangeName, pick: (stage: Stage) => number): Act =>
@@ -171,6 +181,11 @@ const without =
     return areReached;
   };
 
+const release: Act = async (stage) => {
+  await stage.releaseMessages();
+  return settleStage(stage);
+};
+
 const join = change("add", spareOf);
 const joinAsLearner = change("addLearner", spareOf);
 const leave = change("remove", lastVoterOf);
@@ -188,8 +203,10 @@ const loseChange = (...acts: Act[]): Act[] => [
   ask("remove", lastVoterOf),
   replaceLeader(acts),
 ];
+const loseTwoChanges = [...calm, askForChange, askForChange, replaceLeader([])];
+const overtakeSnapshot = [...calm, delayWrites, ask("compact"), delaySnapshot];
 
-type Row = [string, number[], RemovableName[], Act[], Act[]];
+type Row = [string, number[], Ingredient[], Act[], Act[]];
 
 // prettier-ignore
 const rows: Row[] = [
@@ -227,9 +244,11 @@ const rows: Row[] = [
 
   ["catching up",                  [3],          [],                               lag(), [catchUp]],
   ["catching up by snapshot",      [3],          ["compact"],                      lag(compact), [catchUp]],
+  ["a needless snapshot",          [3, 5],       ["compact", "overtaking"],        overtakeSnapshot, [release]],
   ["repairing a log",              [3],          [],                               diverge(), [catchUp]],
   ["repairing a log by snapshot",  [3],          ["compact"],                      diverge(compact), [catchUp]],
   ["undoing a change",             [3],          ["remove"],                       loseChange(), [catchUp]],
+  ["undoing two changes",          [3],          ["add"],                          loseTwoChanges, [catchUp]],
   ["undoing a change by snapshot", [3],          ["remove", "compact"],            loseChange(compact), [catchUp]],
 ];
 
