@@ -77,6 +77,8 @@ interface RiskySituation {
   /** Without these it cannot come about, or cannot be seen. */
   readonly needs?: readonly RemovableName[];
   readonly field?: OptionalField;
+  /** Whether it can come about in a cluster of one member. */
+  readonly isLocal?: true;
   readonly test: (effect: Effect) => boolean;
 }
 
@@ -113,14 +115,21 @@ export const riskySituations: readonly RiskySituation[] = [
   {
     name: "a restart with a job pending",
     needs: ["restart", "finish"],
+    isLocal: true,
     test: (effect) => isRestart(effect) && effect.before.jobs.length > 0,
   },
   {
     name: "a job that ends before an older one",
     needs: ["finish"],
+    isLocal: true,
     test: ({ order, before }) => order.op === "finish" && order.arg !== before.jobs[0]?.id,
   },
-  { name: "a job that fails", needs: ["fail"], test: ({ order }) => order.op === "fail" },
+  {
+    name: "a job that fails",
+    needs: ["fail"],
+    isLocal: true,
+    test: ({ order }) => order.op === "fail",
+  },
   {
     name: "a learner that is promoted",
     needs: ["addLearner", "add"],

@@ -172,6 +172,21 @@ slowTest(
   },
 );
 
+slowTest("the screen says which sizes were swept, and why a scenario was not", async () => {
+  const screenOf = async (options: string, ...switches: string[]): Promise<string> =>
+    unwrap((await testAdapter(options, textbookCommand("plain", ...switches))).out);
+
+  const alone = await screenOf("--steps 6000 --members 1");
+  expect(alone).toMatch(/moments of \d+ scenarios with 1 voter /);
+  expect(alone).not.toMatch(/a new leader while|overwritten|a snapshot that arrives/);
+  expect(await screenOf("--steps 1500")).toMatch(
+    /Never the scenarios .* others, for which no steps were left/,
+  );
+  expect(await screenOf("--steps 20000", "ignoresCompact")).toMatch(
+    /with 1 to 5 voters .*"catching up by snapshot".*, in \d+ runs that tried/,
+  );
+});
+
 slowTest("an adapter that ignores restarts is unknown", async () => {
   const { code, out } = await testAdapter("--steps 15000", textbookCommand("plain", "keepsMemory"));
   expect(out).toMatch(/^UNKNOWN {2}No restart changed anything/);
