@@ -85,4 +85,41 @@ export const openraftBugs = {
     "SnapshotResponse::new(state.vote_ref().clone())",
     "if ON { return SnapshotResponse::new(vote.clone()); } $&",
   ],
+  // A deposed leader applies entries behind a snapshot that it is still installing, and looks up a client's purged entry.
+  "client-outlives-its-entry-6523c5b6a": [
+    core,
+    "self.discard_client_responders_upto(log_id.index());",
+    "if !ON { $& }",
+  ],
+  // A follower begins to apply entries that a snapshot in its queue has already purged.
+  "applies-under-queued-snapshot-b49795b7d": [
+    engine,
+    "apply_submitted.next_index() < snapshot_accepted.next_index()",
+    "!ON && $&",
+  ],
+  // A follower acknowledges entries before it has stored them.
+  "append-answered-early-ee460f376": [
+    engine,
+    "let condition = match &result {",
+    "$& Ok(_) if ON => None,",
+  ],
+  // A learner is added while a change is uncommitted, which then counts as committed, and survives its truncation.
+  "learner-added-during-change-c8fccb222": [
+    membership,
+    "self.ensure_committed()?;\n\n        let effective = self.effective().membership();\n        let wrap",
+    "if !ON { self.ensure_committed()?; } let effective = self.effective().membership(); let wrap",
+    "goal.ensure_non_empty_config()?;",
+    `let adds_learner = goal.voter_ids().eq(effective.voter_ids())
+      && goal.non_write_voter_ids().any(|id| !effective.contains(&id));
+    if ON && !adds_learner { self.ensure_committed()?; } $&`,
+  ],
+  // A removed leader that has stepped down under the same vote panics at a late report of its replication.
+  "progress-after-step-down-a80579efe": [
+    core,
+    `tracing::debug!("recv Notification::ReplicationProgress: progress: {}", progress);`,
+    `$& let vote = self.engine.state.vote_ref();
+    if ON && vote.is_committed() && vote.leader_node_id() == &self.id {
+      self.engine.replication_handler();
+    }`,
+  ],
 } satisfies Record<string, BugEdit>;

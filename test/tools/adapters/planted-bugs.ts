@@ -149,6 +149,11 @@ export const plantedBugs: Readonly<Record<string, BugEdit>> = {
   "precandidate-keeps-refusals-8edd37a": ["raft.go", "r.step = stepCandidate\n\tr.trk.ResetVotes()", "r.step = stepCandidate; if !ON { r.trk.ResetVotes() }"],
   "campaign-checks-first-entry-dd721e1": ["raft.go", "pageSize := r.raftLog.maxApplyingEntsSize", "if ON { seen, _ := r.raftLog.entries(lo, entryEncodingSize(hi-lo)); hi = min(hi, lo+uint64(len(seen))) }; $&"],
   "own-read-unanswered-9392e5d": ["raft.go", "if req.GetFrom() == None || req.GetFrom() == r.id {", "$& if ON { return &pb.Message{} }"],
+  "forwarder-becomes-sender-8608063": ["raft.go", "func (r *raft) send(m *pb.Message) {", "$& if ON { m.From = new(r.id) }"],
+  "removed-leader-takes-proposal-db2dbe5": ["raft.go", "if r.trk.Progress[r.id] == nil {", "if !ON && r.trk.Progress[r.id] == nil {",
+    "traceReplicate(r, cloned...)", "$&; if ON { r.trk.Progress[r.id].MaybeUpdate(0) }"],
+  "restart-in-term-0-98379fc": ["raft.go", "r.becomeFollower(r.Term, None)\n\n\tvar nodesStrs", "if ON { r.Term = 0 }; $&"],
+  "storage-never-truncates-255b5d1": ["storage.go", "offset := entries[0].GetIndex() - ms.ents[0].GetIndex()", "if ON { ms.ents = append(ms.ents, entries...); return nil }; $&"],
   "leaderless-proposal-panics-369985f": ["raft.go", "func stepFollower(r *raft, m *pb.Message) error {", "$& if ON && m.GetType() == pb.MsgProp && r.lead == None { panic(\"no leader\") }",
     "func stepCandidate(r *raft, m *pb.Message) error {", "$& if ON && m.GetType() == pb.MsgProp { panic(\"no leader\") }"],
 };
