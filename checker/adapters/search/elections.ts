@@ -80,13 +80,16 @@ export async function runElection(
   const others = voters.filter((id) => id !== candidate);
   const hasWon = (): boolean => nemesis.isLeader(candidate);
 
+  // A lease may outlast half of the longest timeout, so voters that stay silent get more ticks.
+  let isIgnored = nemesis.hasSeenLease;
   for (let attempt = 0; attempt < attempts && !hasWon(); attempt += 1) {
-    if (attempt === (nemesis.hasSeenLease ? 0 : 1)) await endLeases(nemesis, others);
+    if (isIgnored || (attempt === 1 && !nemesis.hasSeenLease)) await endLeases(nemesis, others);
     await nemesis.beginMove();
     await incite(nemesis, candidate);
     const sentBefore = network.sent.length;
     await flush(nemesis, voters, hasWon);
-    if (others.length > 0 && network.sent.length === sentBefore) nemesis.hasSeenLease = true;
+    isIgnored = others.length > 0 && network.sent.length === sentBefore;
+    nemesis.hasSeenLease ||= isIgnored;
   }
   return hasWon();
 }
