@@ -74,7 +74,8 @@ export class Director {
   /** Members that list their jobs are stalled, so that the end of each job is a moment too. */
   async beginScenario(): Promise<void> {
     const { stage } = this;
-    if (stage.may("finish")) for (const member of stage.members) await stage.act("stall", member);
+    for (const member of stage.may("finish") ? stage.members : [])
+      if (!stage.run.stalled.has(member)) await stage.act("stall", member);
     stage.direct = this.#direct;
   }
 

@@ -12,7 +12,7 @@ import { flush } from "#checker/adapters/search/deliveries.ts";
 import { runElection, prepare } from "#checker/adapters/search/elections.ts";
 import { listTasks, pickLastFault } from "#checker/adapters/search/endings.ts";
 import { listTargets, submitRequest } from "#checker/adapters/search/requests.ts";
-import { rarely, sometimes } from "#checker/methods/random.ts";
+import { rarely, sometimes, usually } from "#checker/methods/random.ts";
 import { settleStage, type SweepScenario } from "./scenarios.ts";
 import type { Stage } from "./stage.ts";
 
@@ -49,8 +49,10 @@ export async function takeEnding(
     else if (stage.random.happens(sometimes)) await write(stage, quorum);
   }
 
-  // Duplicates of all that the victim has last sent and got show more than one at a time would.
-  if (network.kind === "any" && stage.may("late") && stage.random.happens(rarely))
+  // Duplicates of all that the victim has last sent and got show more than one at a time would. They are likeliest
+  // to mislead a leader that does not know of its successor.
+  const duplicatedPercent = stage.listLeaders().length > 1 ? usually : rarely;
+  if (network.kind === "any" && stage.may("late") && stage.random.happens(duplicatedPercent))
     for (const message of ofVictim.slice(-maxDuplicates)) stage.delay(message);
 
   await stage.reconnect();

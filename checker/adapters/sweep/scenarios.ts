@@ -6,7 +6,13 @@ import { runElection, raiseTerm } from "#checker/adapters/search/elections.ts";
 import type { Ingredient } from "#checker/adapters/search/permission.ts";
 import { changeNames, type ChangeName } from "#checker/adapters/search/profile.ts";
 import { listTargets } from "#checker/adapters/search/requests.ts";
-import { delaySnapshot, delayWrites } from "./needless-snapshot.ts";
+import {
+  delaySnapshot,
+  delayWrites,
+  outrunStateMachine,
+  overtakeCompaction,
+  removeEachOther,
+} from "./races.ts";
 import type { Stage } from "./stage.ts";
 
 /** Returns whether it has reached its goal. */
@@ -181,8 +187,19 @@ const without =
     return areReached;
   };
 
-const release: Act = async (stage) => {
+const releaseMessages: Act = async (stage) => {
   await stage.releaseMessages();
+  return settleStage(stage);
+};
+
+const releaseJobs: Act = async (stage) => {
+  await stage.releaseJobs();
+  return settleStage(stage);
+};
+
+/** Only a restart shows what member 3 has kept. */
+const restartThird: Act = async (stage) => {
+  if (stage.may("restart")) await stage.act("restart", 3);
   return settleStage(stage);
 };
 
@@ -203,6 +220,8 @@ const loseChange = (...acts: Act[]): Act[] => [
   ask("remove", lastVoterOf),
   replaceLeader(acts),
 ];
+/** So many writes that they fill a leader's window, or its limit of uncommitted entries. */
+const loseBurst = [...calm, ...Array<Act>(10).fill(propose), without(1, elect(2)), catchUp];
 const loseTwoChanges = [...calm, askForChange, askForChange, replaceLeader([])];
 const overtakeSnapshot = [...calm, delayWrites, ask("compact"), delaySnapshot];
 
@@ -214,6 +233,7 @@ const rows: Row[] = [
   ["the first election",           [1, 2, 3],    [],                               [], [elect(1)]],
   ["two candidates",               [3, 5],       [],                               [], [contest]],
   ["a new leader",                 [2, 3],       [],                               calm, [elect(2)]],
+  ["a leader's second term",       [3],          [],                               loseBurst, [elect(1)]],
   ["an election after an outage",  [1, 3],       ["restart"],                      [...calm, restartAll], [elect(1)]],
   ["a write",                      [1, 2, 3],    [],                               calm, [commit]],
   ["a write by a bare majority",   [3],          [],                               calm, [without(3, commit)]],
@@ -232,6 +252,7 @@ const rows: Row[] = [
   ["a promotion by snapshot",      [3],          ["addLearner", "add", "compact"], [...hasLearner, without(spareOf, join, compact)], [catchUp]],
   ["removing a learner",           [1],          ["addLearner", "remove"],         hasLearner, [change("remove", spareOf)]],
   ["removing a follower",          [2, 3, 4],    ["remove"],                       calm, [leave]],
+  ["two removals, applied late",   [3],          ["remove", "finish"],             [...calm, outrunStateMachine], [releaseJobs]],
   ["removing the leader",          [2, 3],       ["remove"],                       calm, [change("remove", leaderOf)]],
   ["demoting a follower",          [3],          ["demote"],                       calm, [change("demote", lastVoterOf)]],
   ["demoting the leader",          [2],          ["demote"],                       calm, [change("demote", leaderOf)]],
@@ -244,11 +265,13 @@ const rows: Row[] = [
 
   ["catching up",                  [3],          [],                               lag(), [catchUp]],
   ["catching up by snapshot",      [3],          ["compact"],                      lag(compact), [catchUp]],
-  ["a needless snapshot",          [3, 5],       ["compact", "overtaking"],        overtakeSnapshot, [release]],
+  ["a needless snapshot",          [3, 5],       ["compact", "overtaking"],        overtakeSnapshot, [releaseMessages]],
+  ["two snapshots at once",        [3],          ["compact", "finish"],            [...lag(compact), overtakeCompaction], [releaseJobs, restartThird]],
   ["repairing a log",              [3],          [],                               diverge(), [catchUp]],
   ["repairing a log by snapshot",  [3],          ["compact"],                      diverge(compact), [catchUp]],
   ["undoing a change",             [3],          ["remove"],                       loseChange(), [catchUp]],
   ["undoing two changes",          [3],          ["add"],                          loseTwoChanges, [catchUp]],
+  ["undoing a rival's change",     [4],          ["remove", "restart"],            [...calm, removeEachOther], [catchUp]],
   ["undoing a change by snapshot", [3],          ["remove", "compact"],            loseChange(compact), [catchUp]],
 ];
 
