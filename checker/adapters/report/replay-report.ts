@@ -91,14 +91,14 @@ function describeNearbySearch({ setup }: SavedRun, { nearbySteps, unusedFaults }
   return unusedFaults.length === 0 ? search : `${search} and without ${unusedFaults.join(", ")}`;
 }
 
-/** @param hasTable - Whether the screen has a table, whose rows are events of several steps. */
+/** @param namesEvent - Whether to give the row of the saved run's table too, which is an event of several steps. */
 function describeDifference(
   { step, text }: RunDifference,
   saved: SavedRun,
-  hasTable = false,
+  namesEvent = false,
 ): string {
   if (step === 0) return `at the start, ${text}`;
-  const event = hasTable
+  const event = namesEvent
     ? ` (event ${findEventNumber(saved, saved.steps[step - 1]!.id)} of the saved run)`
     : "";
   return `in step ${step} of ${saved.steps.length}${event}, ${text}`;
@@ -109,10 +109,7 @@ function listDifferences(saved: SavedRun, trial: Trial): string[] {
   const { network = "any" } = saved.hello;
   const { note } = saved.setup;
   const failed = findFailingRun(trial);
-  const place =
-    difference &&
-    outcome !== "strayed" &&
-    describeDifference(difference, saved, failed !== undefined);
+  const place = difference && outcome !== "strayed" && describeDifference(difference, saved, true);
   return compact([
     failed && failed.property !== saved.property && `It then violated ${saved.property}.`,
     hello &&

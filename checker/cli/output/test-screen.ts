@@ -89,7 +89,9 @@ const formatCoverage = (texts: Readonly<Record<string, readonly string[]>>): str
   Object.entries(texts).flatMap(([label, own]) =>
     own.flatMap((text, i) => {
       const margin = i === 0 ? `  ${label}` : "";
-      return wrapText(text, margin.padEnd(coverageIndent.length), coverageIndent);
+      // In a list, a wrapped line must not look like the next item.
+      const indent = own.length > 1 ? `${coverageIndent}  ` : coverageIndent;
+      return wrapText(text, margin.padEnd(coverageIndent.length), indent);
     }),
   );
 
