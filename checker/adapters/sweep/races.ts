@@ -96,3 +96,15 @@ export async function outrunStateMachine(stage: Stage): Promise<boolean> {
   await runElection(stage, 2, [2, 3], 2);
   return stage.run.votersOf(1).length < 3;
 }
+
+/** Member 1 is replaced, and hears of its successor's entries, while the write of its own last one is still pending. */
+export async function outrunDisk(stage: Stage): Promise<boolean> {
+  await stage.holdJobs(1, ["write"]);
+  stage.cutOff(1, "lost");
+  await stage.act("propose", 1, stage.run.nextRequest);
+  const hasWon = await runElection(stage, 2, [2, 3], 3);
+  await write(stage, [2, 3]);
+  await stage.reconnect();
+  await passTime(stage, stage.members, 2);
+  return hasWon;
+}

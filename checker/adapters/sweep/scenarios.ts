@@ -9,6 +9,7 @@ import { listTargets } from "#checker/adapters/search/requests.ts";
 import {
   delaySnapshot,
   delayWrites,
+  outrunDisk,
   outrunStateMachine,
   overtakeCompaction,
   removeEachOther,
@@ -268,6 +269,7 @@ const rows: Row[] = [
   ["a needless snapshot",          [3, 5],       ["compact", "overtaking"],        overtakeSnapshot, [releaseMessages]],
   ["two snapshots at once",        [3],          ["compact", "finish"],            [...lag(compact), overtakeCompaction], [releaseJobs, restartThird]],
   ["repairing a log",              [3],          [],                               diverge(), [catchUp]],
+  ["repairing an unwritten log",   [3],          ["stall"],                        [...calm, outrunDisk], [releaseJobs]],
   ["repairing a log by snapshot",  [3],          ["compact"],                      diverge(compact), [catchUp]],
   ["undoing a change",             [3],          ["remove"],                       loseChange(), [catchUp]],
   ["undoing two changes",          [3],          ["add"],                          loseTwoChanges, [catchUp]],

@@ -86,20 +86,13 @@ const oneOfEachKind = [
 /** A million steps seldom find these, so only the benchmark tries them. */
 const onlyMeasured = ["snapshot-matches-later-term", "old-append-rejected-8e6b989"];
 
-/** The default seed needs 1.5 to 2.1 million steps for these. */
-const stepsByBug: Record<string, number> = {
-  "snapshot-commits-suffix": 2_000_000,
-  "snapshot-drops-suffix": 3_000_000,
-  "stable-despite-term-ee0757a": 3_000_000,
-};
-
 for (const bug of difference(Object.keys(plantedBugs), onlyMeasured)) {
   const define = oneOfEachKind.includes(bug) ? test : extendedTest;
   define(`the planted bug ${bug} is found and confirmed`, async (context) => {
     vi.stubEnv("BUG", bug);
     const { failures } = await searchCommand([planted], {
       seed: getTestSeed(context),
-      steps: stepsByBug[bug] ?? 1_000_000,
+      steps: 1_000_000,
     });
     expect(failures.some(isConfirmed)).toBe(true);
   });
