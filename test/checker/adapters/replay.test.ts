@@ -46,7 +46,7 @@ function editRun(context: TestContext, path: string, changes: Partial<SavedRun>)
 slowTest("a replay on a mended library passes, and says what differs", async () => {
   const { code, out } = await replay([twoLeaders], toyCommand());
   expect(out).toMatch(
-    /^PASS ElectionSafety did not fail again in 10 replays, nor in .* In step 6 of 7, member 1 sends nothing instead of Granted to 3\./,
+    /^PASS ElectionSafety did not fail again in 10 replays, nor in .* In step 6 of 7 \(event \d of the saved run\), member 1 sends nothing instead of Granted to 3\./,
   );
   expect(code).toBe(0);
 });

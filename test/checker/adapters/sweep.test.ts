@@ -151,6 +151,20 @@ for (const bug of ["repliesEarly", "ignoresWriteError", "snapshotLacksVoters"]) 
   });
 }
 
+slowTest.for([
+  ["keepsOlderSnapshot", "two snapshots at once"],
+  ["changesBeforeCommit", "undoing a rival's change"],
+] as const)("the bug %s shows in the scenario %s", async ([bug, scenario], context) => {
+  const failing = new Set<string | undefined>();
+  await searchCommand(textbookCommand("plain", "checkQuorum", bug), {
+    seed: getTestSeed(context),
+    steps: 20_000,
+    without: ["random"],
+    onRun: ({ violation }, [first]) => violation && failing.add(first),
+  });
+  expect(failing).toContain(`sweep/${scenario}`);
+});
+
 slowTest(
   "an ignored compact is no snapshot, and the screen names what that has left out",
   async () => {
@@ -178,6 +192,7 @@ slowTest("the screen says which sizes were swept, and why a scenario was not", a
 
   const alone = await screenOf("--steps 6000 --members 1");
   expect(alone).toMatch(/moments of \d+ scenarios with 1 voter /);
+  expect(alone).toMatch(/membership changes.* transfers, because --members allows only one member/);
   expect(alone).not.toMatch(/a new leader while|overwritten|a snapshot that arrives/);
   expect(await screenOf("--steps 1500")).toMatch(
     /Never the scenarios .* others, for which no steps were left/,

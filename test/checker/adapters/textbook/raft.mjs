@@ -286,7 +286,8 @@ export class Raft {
 
   /** One change at a time, and none before an entry of this term is committed. */
   get isConfigSettled() {
-    return this.isLeader && this.hasCommittedInTerm && this.log.lastChange <= this.machine.index;
+    const hasCommitted = this.hasCommittedInTerm || this.switches.changesBeforeCommit;
+    return this.isLeader && hasCommitted && this.log.lastChange <= this.machine.index;
   }
 
   get mayChange() {

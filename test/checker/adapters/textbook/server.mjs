@@ -141,7 +141,8 @@ export class Server {
     const { raft } = this;
     const { machine } = raft;
     this.addJob("snapshot", `up to ${machine.index}`, () => {
-      if (machine.index > raft.log.snapshot.index) raft.log = raft.log.withSnapshot(machine);
+      const isNewer = machine.index > raft.log.snapshot.index;
+      if (isNewer || this.switches.keepsOlderSnapshot) raft.log = raft.log.withSnapshot(machine);
     });
   }
 

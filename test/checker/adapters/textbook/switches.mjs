@@ -36,6 +36,8 @@ const bugs = {
   votesAgainAfterRestart: "A member heeds only the votes that it has given since its start",
   keepsCutVoters: "A change of members stays in force after its entry has been cut off",
   snapshotLacksVoters: "A member that installs a snapshot keeps the voters that it had",
+  keepsOlderSnapshot: "A member's own snapshot replaces a later one that has arrived meanwhile",
+  changesBeforeCommit: "A leader changes the members before it has committed an entry of its term",
   joinerRefusesVotes: "A member votes only once it knows that it is a voter",
   appliesTwice: "Every write is applied twice",
   acksNextWrite: "Applying one write acknowledges the newest that waits",
