@@ -154,9 +154,9 @@ async function findFirstFailure(
   const limits = new Limits({ hasEnded: () => isFound });
   try {
     const onFailure = () => void (isFound = true);
-    const [failure] = (
-      await searchCommand(command, { seed, steps, without, limits, onFailure, onRun })
-    ).failures;
+    // A bug can make its library loop without end.
+    const options = { seed, steps, without, limits, onFailure, onRun, maxCallMs: 60_000 };
+    const [failure] = (await searchCommand(command, options)).failures;
     return {
       foundAfter: failure?.foundAfter ?? null,
       detail: failure?.run.violation!.property ?? "",
