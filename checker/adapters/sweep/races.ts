@@ -94,7 +94,7 @@ export async function outrunStateMachine(stage: Stage): Promise<boolean> {
   }
   await write(stage, [1]);
   await runElection(stage, 2, [2, 3], 2);
-  return stage.run.votersOf(1).length < 3;
+  return stage.run.votersOf(1).length === stage.run.setup.voters - 2;
 }
 
 /** Member 1 is replaced, and hears of its successor's entries, while the write of its own last one is still pending. */
@@ -102,8 +102,8 @@ export async function outrunDisk(stage: Stage): Promise<boolean> {
   await stage.holdJobs(1, ["write"]);
   stage.cutOff(1, "lost");
   await stage.act("propose", 1, stage.run.nextRequest);
-  const hasWon = await runElection(stage, 2, [2, 3], 3);
-  await write(stage, [2, 3]);
+  const hasWon = await runElection(stage, 2, stage.listReachable(), 3);
+  await write(stage, stage.listReachable());
   await stage.reconnect();
   await passTime(stage, stage.members, 2);
   return hasWon;

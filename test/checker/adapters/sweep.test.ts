@@ -136,6 +136,24 @@ slowTest("each scenario comes about, and each fault strikes", async (context) =>
   expect(sumBy(sweep!.scenarios, ({ tried }) => tried)).toBeLessThan(runs.length);
 });
 
+slowTest(
+  "each race comes about with four voters, unless a stream rules it out",
+  async (context) => {
+    const options = { seed: getTestSeed(context), steps: 20_000, members: [4] };
+    const { sweep } = await collectRuns(textbookCommand("plain", "network=stream"), options);
+    const reached = sweep!.scenarios.filter(({ cameAbout }) => cameAbout).map(({ name }) => name);
+    expect(reached).toEqual(
+      expect.arrayContaining([
+        "two removals, applied late",
+        "two snapshots at once",
+        "repairing an unwritten log",
+        "undoing a rival's change",
+      ]),
+    );
+    expect(sweep!.scenarios.map(({ name }) => name)).not.toContain("a needless snapshot");
+  },
+);
+
 extendedTest("each risky situation comes about in the textbook Raft", async (context) => {
   const options = `--steps 300000 --seed ${getTestSeed(context)}`;
   const { situations } = await searchWithAdapter(options, textbookCommand("sendsEarly"));
