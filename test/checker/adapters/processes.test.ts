@@ -48,7 +48,8 @@ test("a body comes back byte for byte", async (context) => {
         texts.map((text) => `${text}}\n`),
       );
     }),
-    { seed: getTestSeed(context) },
+    // A line whose only body is a number is read in its own way.
+    { seed: getTestSeed(context), examples: odd.map((text) => [[text], "body"]) },
   );
 });
 
