@@ -17,7 +17,10 @@ const removableOps = optionalOps.filter((op) => op !== "disconnect" && op !== "s
 export type RemovableName = keyof typeof removableParts | OptionalOp;
 export const removableNames = [...Object.keys(removableParts), ...removableOps] as RemovableName[];
 
-/** The benchmark also leaves out single moves of the random runs and faults of the sweep, to see what needs them. */
+/**
+ * "overtaking" lets a message pass an earlier one on its link, which a stream never does. The benchmark also leaves
+ * out single moves of the random runs and faults of the sweep, to see what needs them.
+ */
 export type Ingredient = RemovableName | "overtaking" | `random/${string}` | `sweep/${string}`;
 
 export type Permission = (name: Ingredient) => boolean;
