@@ -287,9 +287,7 @@ func Must(err error) {
 
 // Serve parses the flags, answers the commands on standard input, and ends the process when that is closed.
 func Serve[M any](adapter Adapter[M]) {
-	// quorate starts a process for each core, and the heap of each stays small.
-	runtime.GOMAXPROCS(1)
-	debug.SetGCPercent(400)
+	debug.SetGCPercent(400) // The heap stays small.
 	cryptorand.Reader = seededReader{}
 
 	s := &kitServer[M]{Adapter: adapter, clusters: map[int]*hostedCluster[M]{}, fixedOptions: map[string]bool{}}
@@ -301,8 +299,12 @@ func Serve[M any](adapter Adapter[M]) {
 	}
 	flag.Parse()
 	if adapter.Tick == 0 {
+		// Without a spare processor, Go would hand this one over whenever the adapter waits for commands.
+		runtime.GOMAXPROCS(2)
 		s.serve(nil)
 	}
+	// quorate starts a process for each core, and on one processor goroutines mostly keep their order.
+	runtime.GOMAXPROCS(1)
 	// Only a test can make a bubble.
 	matchAll := func(string, string) (bool, error) { return true, nil }
 	testing.Main(matchAll, []testing.InternalTest{{Name: "Adapter", F: s.serve}}, nil, nil)
@@ -401,6 +403,8 @@ func (s *kitServer[M]) serve(t *testing.T) {
 		// Commands arrive in batches, and one write for all of their answers is faster.
 		if in.Buffered() == 0 {
 			exitOnError(out.Flush())
+			// Go's monitor thread gets busy whenever a goroutine has not yielded for 10 ms.
+			runtime.Gosched()
 		}
 	}
 	for _, cluster := range s.clusters {
