@@ -69,7 +69,7 @@ const elect =
   (member: number): Act =>
   async (stage) => {
     await runElection(stage, member, stage.listReachable(), 3);
-    return settleStage(stage);
+    return (await settleStage(stage)) && stage.isLeader(member);
   };
 
 const contest: Act = async (stage) => {
@@ -272,8 +272,8 @@ const rows: Row[] = [
   ["repairing an unwritten log",   [3],          ["stall"],                        [...calm, outrunDisk], [releaseJobs]],
   ["repairing a log by snapshot",  [3],          ["compact"],                      diverge(compact), [catchUp]],
   ["undoing a change",             [3],          ["remove"],                       loseChange(), [catchUp]],
-  ["undoing two changes",          [3],          ["add"],                          loseTwoChanges, [catchUp]],
-  ["undoing a rival's change",     [4],          ["remove", "restart"],            [...calm, removeEachOther], [catchUp]],
+  ["losing two requested changes", [3],          ["add"],                          loseTwoChanges, [catchUp]],
+  ["rivals that ask for removals", [4],          ["remove", "restart"],            [...calm, removeEachOther], [catchUp]],
   ["undoing a change by snapshot", [3],          ["remove", "compact"],            loseChange(compact), [catchUp]],
 ];
 

@@ -147,12 +147,23 @@ slowTest(
         "two removals, applied late",
         "two snapshots at once",
         "repairing an unwritten log",
-        "undoing a rival's change",
+        "rivals that ask for removals",
       ]),
     );
     expect(sweep!.scenarios.map(({ name }) => name)).not.toContain("a needless snapshot");
   },
 );
+
+slowTest("a scenario's candidate wins although leases outlast half a timeout", async (context) => {
+  const command = textbookCommand("plain", "checkQuorum", "preVote", "closeTimeouts", "longLeases");
+  const { sweep } = await collectRuns(command, {
+    seed: getTestSeed(context),
+    steps: 10_000,
+    members: [3],
+  });
+  const reached = sweep!.scenarios.filter(({ cameAbout }) => cameAbout).map(({ name }) => name);
+  expect(reached).toEqual(expect.arrayContaining(["a new leader", "repairing a log"]));
+});
 
 extendedTest("each risky situation comes about in the textbook Raft", async (context) => {
   const options = `--steps 300000 --seed ${getTestSeed(context)}`;
@@ -171,7 +182,7 @@ for (const bug of ["repliesEarly", "ignoresWriteError", "snapshotLacksVoters"]) 
 
 slowTest.for([
   ["keepsOlderSnapshot", "two snapshots at once"],
-  ["changesBeforeCommit", "undoing a rival's change"],
+  ["changesBeforeCommit", "rivals that ask for removals"],
 ] as const)("the bug %s shows in the scenario %s", async ([bug, scenario], context) => {
   const failing = new Set<string | undefined>();
   await searchCommand(textbookCommand("plain", "checkQuorum", bug), {

@@ -81,7 +81,8 @@ export class Raft {
 
   get isLoyal() {
     if (!this.switches.checkQuorum) return false;
-    return this.isLeader || (this.leader !== 0 && this.elapsed < minTimeout);
+    const lease = this.switches.longLeases ? this.timeout - 1 : minTimeout;
+    return this.isLeader || (this.leader !== 0 && this.elapsed < lease);
   }
 
   get mayCampaign() {

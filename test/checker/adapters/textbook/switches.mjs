@@ -25,6 +25,7 @@ const designs = {
 /** These are correct too, but make a search slower. Each is off unless an argument names it. */
 const tunings = {
   closeTimeouts: "The timeouts spread over a single tick, so that most of them collide",
+  longLeases: "With checkQuorum, a follower ignores rivals until the tick before its own timeout",
   answersInTick: "A follower answers an append only in its next tick",
 };
 
