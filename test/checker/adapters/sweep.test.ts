@@ -203,14 +203,16 @@ slowTest(
     );
     expect(code).toBe(0);
     expect(unwrap(out)).toMatch(
-      /Swept [\d,]+ of the [\d,]+ ways in which one of 9 faults can strike/,
+      / [\d,]+ \(\d+%\) of the [\d,]+ ways seen so far for one of 9 faults/,
     );
     expect(unwrap(out)).toMatch(
       /Never the scenarios .*"catching up by snapshot".* a snapshot that arrives/,
     );
     const missed = sweepScenarios.filter(({ name }) => unwrap(out).includes(`"${name}"`));
     expect(unwrap(out)).toContain(`moments of ${sweepScenarios.length - missed.length} scenarios`);
-    expect(unwrap(out)).toMatch(/Not checked snapshots.*, which no answer has shown/);
+    expect(unwrap(out)).toMatch(
+      /Not checked snapshots, which no answer has shown after \d+ requests/,
+    );
     expect(unwrap(out)).not.toMatch(/\d snapshots?|holds/);
   },
 );
@@ -225,6 +227,9 @@ slowTest("the screen says which sizes were swept, and why a scenario was not", a
   expect(alone).not.toMatch(/a new leader while|overwritten|a snapshot that arrives/);
   expect(await screenOf("--steps 1500")).toMatch(
     /Never the scenarios .* others, for which no steps were left/,
+  );
+  expect(await screenOf("--steps 1500 --without random")).toMatch(
+    /Not checked snapshots.* learners.*, which the search has not got to/,
   );
   expect(await screenOf("--steps 20000", "ignoresCompact")).toMatch(
     /with 1 to 5 voters .*"catching up by snapshot".*, in \d+ runs that tried/,
