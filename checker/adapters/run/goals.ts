@@ -47,14 +47,20 @@ export async function reachGoal(cluster: CalmCluster, goal: RunGoal): Promise<bo
 
   const client = new Client(cluster, goal);
   let ledAt = -Infinity;
+  let doubtedAt = Infinity;
   for (; cluster.now < end && cluster.floodedTicks < lastFlood; await cluster.tick()) {
-    if (cluster.abandonWithoutQuorum()) return false;
+    // The doubt may only be about a follower that has yet to hear of a change. So a leader can still reach the
+    // goal, but no longer fail it.
+    if (cluster.mayLackQuorum) doubtedAt = Math.min(doubtedAt, cluster.now);
+    const grace = cluster.leader === 0 ? 0 : electionTicks;
+    if (cluster.now - doubtedAt >= grace) break;
     if (cluster.leader === 0) continue;
     if (goal.isReached()) return true;
     ledAt = cluster.now;
     if (client.mustWrite) await client.write();
     if (client.mustAsk) await client.ask();
   }
+  if (doubtedAt !== Infinity) return cluster.abandon();
 
   const wait =
     cluster.now < end ? `${patience} ticks full of messages` : `${patience} election timeouts`;

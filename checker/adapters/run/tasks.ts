@@ -41,7 +41,7 @@ async function keepLeader(cluster: CalmCluster): Promise<boolean> {
 
   while (cluster.now - start < (patience + lastingTimeouts) * electionTicks) {
     await cluster.tick();
-    if (cluster.abandonWithoutQuorum()) return false;
+    if (cluster.mayLackQuorum) return cluster.abandon();
     const reign = cluster.leader === 0 ? 0 : cluster.now - Math.max(start, cluster.leaderSince);
     const neededTimeouts = cluster.leaderSince <= start ? 1 : lastingTimeouts;
     if (reign > neededTimeouts * electionTicks) return true;

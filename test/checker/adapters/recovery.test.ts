@@ -59,6 +59,22 @@ describe("a minority that stays down after a change of members", () => {
     expect(await judge({}, ["tick at 2", { voters: [1, 2, 3] }])).toBeDefined();
     expect(await judge({}, ["tick at 2", { voters: [1, 2] }])).toBeUndefined();
   });
+
+  test("has stopped nothing if the cluster serves its clients all the same", async () => {
+    const left = { voters: [1, 2, 3] };
+    const script: ScriptLine[] = [
+      ["remove 4 at 2", { ...left, leader: true }],
+      ["tick at 3", { ...left, outgoing: [1, 2, 3, 4] }],
+      ["tick at 4", left],
+    ];
+    const drive = (run: Run) => recover(run, { seed: 0, down: [1], tasks: [] });
+    const stuck = (await runScript(script, {}, drive)).run;
+    expect([stuck.violation, stuck.recovery!.isAbandoned]).toStrictEqual([undefined, true]);
+
+    const { recovery } = (await runScript(script, {}, drive, true)).run;
+    expect(recovery!.isAbandoned).toBeUndefined();
+    expect(recovery!.cost).toStrictEqual({ elections: 0, ticks: 0 });
+  });
 });
 
 test.for([
