@@ -226,3 +226,13 @@ test("a run that fails at its start has a table", () => {
       .join(),
   ).toMatch(/start +F +F +F,.*end/);
 });
+
+test("a timeout whose last tick panics says so, although its first ticks have answers", () => {
+  const script = new ScriptedRun();
+  script.take("timeout", 2);
+  script.take("timeout", 1);
+  expect(listEvents({ ...script.finish(), property: "NoPanic" })).toStrictEqual([
+    "member 2 times out",
+    "member 1 times out, and panics",
+  ]);
+});

@@ -17,8 +17,8 @@ export const isElected = (before: SavedState, after: SavedState): boolean =>
  */
 export function listEffects(steps: readonly PlacedStep[], isBrief: boolean): string[] {
   const [first, last] = [steps[0]!, steps.at(-1)!];
-  // Only a member that panics gives no answer. A broken connection needs none.
-  if (last.outcomes.length === 0) return last.op === "disconnect" ? [] : ["panics"];
+  if (last.panics) return ["panics"];
+  if (last.outcomes.length === 0) return [];
 
   const [before, after] = [stateBefore(first), stateAfter(last)];
   const isRestart = first.op === "restart";

@@ -42,6 +42,7 @@ export interface PlacedStep extends SavedStep {
   /** Its position among the steps of the run, which those of the recovery follow. */
   readonly index: number;
   readonly isRecovery: boolean;
+  readonly panics: boolean;
   readonly before: ReportedStates;
   readonly after: ReportedStates;
   readonly delivered: SentMessage | undefined;
@@ -82,6 +83,7 @@ export function placeSteps(run: ShownRun): PlacedRun {
       ...step,
       index,
       isRecovery,
+      panics: hasPanicked(run, step),
       before,
       after,
       ...delivery,
@@ -95,6 +97,12 @@ export function placeSteps(run: ShownRun): PlacedRun {
   if (steps.length > 0) settleFates(run, steps, messages);
   markOlderArrivals(steps.slice(0, run.steps.length));
   return { initial, steps, messages };
+}
+
+/** Only a member that panics gives no answer. A broken connection needs none, and the first of several ticks may have one. */
+function hasPanicked({ property, steps }: ShownRun, step: SavedStep): boolean {
+  if (step.outcomes.length === 0) return step.op !== "disconnect";
+  return property === "NoPanic" && step === steps.at(-1) && ["timeout", "tick"].includes(step.op);
 }
 
 /** A member that hides its log, as while its disk is stalled, is shown with the last one that it reported. */
