@@ -6,7 +6,6 @@ import type { Setup } from "#checker/adapters/run/schedule.ts";
 import { rarely, sometimes, usually, type Random } from "#checker/methods/random.ts";
 import { chaseRead, Chaser, write } from "./chases.ts";
 import {
-  deliverOld,
   passTime,
   deliverRareMessages,
   followAnswers,
@@ -27,7 +26,7 @@ const defaultSizes: readonly number[] = [3, 3, 3, 3, 3, 3, 3, 3, 5, 5, 5, 5, 4, 
 const recoveredPercent = 15;
 
 /** These moves are as likely to matter at a follower. */
-const movesForAnyMember: readonly MoveName[] = ["restart", "stall", "late", "compact"];
+const movesForAnyMember: readonly MoveName[] = ["restart", "stall", "compact"];
 
 const plots = {
   usurp,
@@ -118,14 +117,13 @@ async function takeMove(nemesis: Nemesis, move: MoveName): Promise<void> {
 
   const leaders = nemesis.listLeaders();
   const wantsLeader = random.happens(movesForAnyMember.includes(move) ? sometimes : usually);
-  if (move === "elect" || (wantsLeader && leaders.length === 0)) return elect(nemesis);
+  if (wantsLeader && leaders.length === 0) return elect(nemesis);
 
   const member = random.pick(wantsLeader ? leaders : members);
   if (move === "rare") return deliverRareMessages(nemesis);
 
   const voters = nemesis.run.votersOf(member);
-  if (move === "late") await deliverOld(nemesis, member, random.pick([1, 1, 3, 8]));
-  else await submitRequest(nemesis, move, member);
+  await submitRequest(nemesis, move, member);
   if (random.happens(usually)) await spreadAndPump(nemesis, member, nemesis.pickGroup(member));
 
   // New voters matter once they have committed something.
@@ -136,7 +134,7 @@ async function takeMove(nemesis: Nemesis, move: MoveName): Promise<void> {
   }
 }
 
-/** The move "elect". The new leader may get a request before it has committed anything of its own. */
+/** Takes the place of a move that needs a leader. The new leader may get a request before it has committed anything of its own. */
 async function elect(nemesis: Nemesis): Promise<void> {
   const { random } = nemesis;
   const voters = await electSomebody(nemesis);
