@@ -16,7 +16,7 @@ import { drawSeed } from "#checker/adapters/run/calm-cluster.ts";
 import { recover } from "#checker/adapters/run/recovery.ts";
 import type { Run } from "#checker/adapters/run/run.ts";
 import type { Setup } from "#checker/adapters/run/schedule.ts";
-import { takeMoves } from "#checker/adapters/search/moves.ts";
+import { takeFirstMoves, takeFurtherMoves } from "#checker/adapters/search/moves.ts";
 import type { Nemesis } from "#checker/adapters/search/nemesis.ts";
 import type { RunOrigin } from "#checker/adapters/search/search.ts";
 import { rarely, sometimes, usually, type Random } from "#checker/methods/random.ts";
@@ -52,8 +52,7 @@ export class Neighborhood implements RunOrigin {
     if (recovery && random.happens(usually))
       return recover(run, { seed: drawSeed(random), down: recovery.down, tasks: recovery.tasks });
     if (length === steps.length && length > 0 && random.happens(sometimes)) return;
-    const taken = { setup: run.setup, steps: run.steps, length: run.steps.length };
-    await takeMoves(nemesis, taken.length === 0 ? null : { ...taken, orders: [], commands: 0 });
+    await (run.steps.length === 0 ? takeFirstMoves(nemesis) : takeFurtherMoves(nemesis));
   }
 
   readonly noteRun = (run: Run): void => {

@@ -7,20 +7,10 @@ import type { Command } from "#checker/adapters/protocol/schema.ts";
 import type { RunMessage } from "./network.ts";
 import type { Setup, Step } from "./schedule.ts";
 
-export interface SavedOrder extends Command {
+export interface Order extends Command {
   /** The first starts of the members belong to no step. */
   readonly step: Step | undefined;
-}
-
-export interface Order extends SavedOrder {
   readonly message: RunMessage | undefined;
-}
-
-/** Keeps only the body of a message, which would otherwise keep most of its run in memory. */
-export function saveOrder(order: Order): SavedOrder {
-  if (order.message === undefined) return order;
-  const { from, body } = order.message;
-  return { ...order, message: { from, body } };
 }
 
 export function createOrder(step: Step, op: Command["op"], member: number, arg = 0): Order {

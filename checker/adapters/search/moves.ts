@@ -14,7 +14,6 @@ import {
 } from "./deliveries.ts";
 import { duel, echo, electSomebody, runElection } from "./elections.ts";
 import { recoverIfUnusual, recoverWithTasks } from "./endings.ts";
-import type { Prefix } from "./guide.ts";
 import type { Nemesis } from "./nemesis.ts";
 import { comeBack, playInterlude, pileUp, straggle, usurp } from "./plots.ts";
 import type { MoveName } from "./profile.ts";
@@ -44,22 +43,28 @@ export function drawSetup(random: Random, sizes = defaultSizes, hasSpares: boole
   return { members: Math.min(maxMembers, voters + spares), voters, seed: drawSeed(random) };
 }
 
-/** Takes the steps of a prefix if there is one, then random moves, and then perhaps a recovery. */
-export async function takeMoves(nemesis: Nemesis, prefix: Prefix | null): Promise<void> {
+/** Takes random moves in a cluster that has just started. */
+export async function takeFirstMoves(nemesis: Nemesis): Promise<void> {
   const { random } = nemesis;
   nemesis.chase = new Chaser(nemesis).chase;
+  if (nemesis.profile.moves.includes("addLearner") && random.happens(sometimes))
+    await beginWithLearner(nemesis);
+  for (const id of nemesis.members)
+    if (random.happens(nemesis.profile.slowMember)) await nemesis.act("stall", id);
+  await takeMoves(nemesis, 2 + random.drawInteger(12));
+}
 
-  if (prefix === null) {
-    if (nemesis.profile.moves.includes("addLearner") && random.happens(sometimes))
-      await beginWithLearner(nemesis);
-    for (const id of nemesis.members)
-      if (random.happens(nemesis.profile.slowMember)) await nemesis.act("stall", id);
-  } else {
-    await resume(nemesis, prefix);
-  }
+/** Follows up the last step of a run, and takes a few random moves. */
+export async function takeFurtherMoves(nemesis: Nemesis): Promise<void> {
+  nemesis.chase = new Chaser(nemesis).chase;
+  await followLastStep(nemesis);
+  await takeMoves(nemesis, nemesis.random.drawInteger(6));
+}
 
-  const moveCount = prefix === null ? 2 + random.drawInteger(12) : random.drawInteger(6);
-  for (let left = moveCount; left > 0; left -= 1) {
+/** A recovery may follow any of the moves, and ends the run. */
+async function takeMoves(nemesis: Nemesis, count: number): Promise<void> {
+  const { random } = nemesis;
+  for (let left = count; left > 0; left -= 1) {
     await nemesis.beginMove();
     await chaseRead(nemesis);
     await takeMove(nemesis, random.pick(nemesis.profile.moves));
@@ -89,15 +94,12 @@ async function relieveStalled(nemesis: Nemesis): Promise<void> {
   }
 }
 
-/** Repeats a prefix unless the run has opened with it, and follows up its last step, which is the unusual one. */
-async function resume(nemesis: Nemesis, { steps, length }: Prefix): Promise<void> {
+async function followLastStep(nemesis: Nemesis): Promise<void> {
   const { run, random } = nemesis;
-  nemesis.ingredients.push("random/resume");
-  for (let i = run.steps.length; i < length; i += 1) await run.take(steps[i]!, "similar");
   nemesis.moveStart = run.nextStepId - random.pick([1, 1, 10]);
 
   if (nemesis.may("random/rare") && random.happens(rarely)) return deliverRareMessages(nemesis);
-  const { member, message } = steps[length - 1]!;
+  const { member, message } = run.steps.at(-1)!;
   if (!nemesis.isStream && random.happens(sometimes)) await followAnswers(nemesis, message?.from);
   else if (random.happens(usually))
     await spreadAndPump(nemesis, member, [...nemesis.pickGroup(member), message?.from ?? member]);

@@ -62,9 +62,6 @@ const effectFacts = {
   changesVoters: 32,
 };
 
-/** The results of `classifyEffects` are below this. */
-export const effectClasses = 64;
-
 export function classifyEffects({ before, after }: Observation): number {
   let facts = before.isLeader ? effectFacts.wasLeader : 0;
   if (after === before) return facts;

@@ -17,7 +17,6 @@ export const neededBy: Readonly<Partial<Record<Ingredient, string>>> = {
   "random/echo": "stale-vote",
   "random/interlude": "old-append-acks-log",
   "random/rare": "old-snapshot-restored",
-  "random/resume": "ignored-snapshot-acks-log",
   "random/straggler": "transfer-skips-log-check",
   "random/usurp": "read-any-ack",
   "sweep/delay": "stale-append",
