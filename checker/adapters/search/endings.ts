@@ -34,7 +34,7 @@ export async function recoverIfUnusual(nemesis: Nemesis): Promise<boolean> {
   for (const shape of shapes) guide.recoveries.set(shape, (guide.recoveries.get(shape) ?? 0) + 1);
   for (const member of restarted) await nemesis.act("restart", member);
   if (compacts) for (const member of nemesis.members) await nemesis.act("compact", member);
-  const tasks = listTasks(nemesis).filter(() => random.happens(rarely / 2));
+  const tasks = drawTasks(nemesis, () => rarely / 2);
   await recover(run, { seed: drawSeed(random), down, tasks });
   return true;
 }
@@ -63,8 +63,16 @@ async function disturbLastRequest(nemesis: Nemesis): Promise<void> {
   await nemesis.beginMove();
 }
 
+/** Only a further change shows whether a cluster can still leave its joint configuration. */
+export function drawTasks(nemesis: Nemesis, percentOf: (task: TaskName) => number): TaskName[] {
+  const isJoint = nemesis.run.states.some(({ outgoing }) => outgoing?.length);
+  return listTasks(nemesis).filter(
+    (task) => (task === "change" && isJoint) || nemesis.random.happens(percentOf(task)),
+  );
+}
+
 /** Those that may bring a new leader come last. */
-export function listTasks({ may, run }: Nemesis): TaskName[] {
+function listTasks({ may, run }: Nemesis): TaskName[] {
   const tasks: TaskName[] = ["stay"];
   if (may("read")) tasks.push("read");
   if (may("add") || may("remove")) tasks.push("change");

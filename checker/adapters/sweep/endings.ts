@@ -10,7 +10,7 @@ import type { TaskName } from "#checker/adapters/run/schedule.ts";
 import { readAtOldLeader, write } from "#checker/adapters/search/chases.ts";
 import { flush } from "#checker/adapters/search/deliveries.ts";
 import { runElection, prepare } from "#checker/adapters/search/elections.ts";
-import { listTasks, pickLastFault } from "#checker/adapters/search/endings.ts";
+import { drawTasks, pickLastFault } from "#checker/adapters/search/endings.ts";
 import { listTargets, submitRequest } from "#checker/adapters/search/requests.ts";
 import { rarely, sometimes, usually } from "#checker/methods/random.ts";
 import { settleStage, type SweepScenario } from "./scenarios.ts";
@@ -70,8 +70,8 @@ export async function recoverFromScenario(stage: Stage, { needs }: SweepScenario
   const { run, random, hasStruck } = stage;
   stage.direct = null;
   const isRelated = (task: TaskName): boolean => needs.some((op) => tasksByOp[op] === task);
-  const tasks = listTasks(stage).filter((task) =>
-    random.happens(isRelated(task) || !hasStruck ? sometimes : rarely / 2),
+  const tasks = drawTasks(stage, (task) =>
+    isRelated(task) || !hasStruck ? sometimes : rarely / 2,
   );
   if (tasks.includes("change") && random.happens(sometimes)) await repeatChange(stage);
   const down = hasStruck && random.happens(rarely) ? pickLastFault(stage).down : [];

@@ -5,7 +5,11 @@ import { describe, expect, test } from "vitest";
 import type { AdapterAnswer } from "#checker/adapters/protocol/schema.ts";
 import { recover } from "#checker/adapters/run/recovery.ts";
 import type { Run } from "#checker/adapters/run/run.ts";
+import { drawTasks } from "#checker/adapters/search/endings.ts";
+import { Guide } from "#checker/adapters/search/guide.ts";
+import { Nemesis } from "#checker/adapters/search/nemesis.ts";
 import { Statistics } from "#checker/adapters/search/statistics.ts";
+import { Random } from "#checker/methods/random.ts";
 import { runScript, type ScriptLine } from "./script.ts";
 
 type Views = Record<number, Partial<AdapterAnswer>>;
@@ -125,6 +129,17 @@ describe("a cluster that has applied a new write", () => {
     const asked = new Set(commands.filter(({ op }) => op === "transfer").map((c) => c.member));
     expect([...asked]).toStrictEqual([expect.toBeOneOf([...expected])]);
   });
+});
+
+test.for([
+  [[1, 2], ["change"]],
+  [[], []],
+])("a cluster with the old voters %j must manage %j", async ([outgoing, tasks]) => {
+  const { run } = await runScript([
+    ["tick at 2", { voters: [2, 3], outgoing: outgoing as number[] }],
+  ]);
+  const nemesis = new Nemesis(run, new Random(0), new Guide(), () => true);
+  expect(drawTasks(nemesis, () => 0)).toStrictEqual(tasks);
 });
 
 describe('the limit "two-voters"', () => {
