@@ -55,7 +55,6 @@ export async function takeEnding(
   if (network.kind === "any" && stage.may("late") && stage.random.happens(duplicatedPercent))
     for (const message of ofVictim.slice(-maxDuplicates)) stage.delay(message);
 
-  await stage.reconnect();
   if (stage.may("late")) stage.moveStart = 0;
   await stage.releaseMessages();
   await flush(stage, stage.members);
@@ -113,7 +112,6 @@ async function removeMember(stage: Stage, victim: number): ReturnType<LeaderChoi
 
 /** The victim may have lost something, so those who could tell it so are not asked. */
 async function electVictim(stage: Stage, victim: number): ReturnType<LeaderChoice> {
-  await stage.reconnect();
   if (!stage.couldWin(victim) && stage.random.happens(sometimes)) {
     await stage.beginMove();
     await settleStage(stage);
@@ -140,7 +138,6 @@ async function electAmong(
   isShunned: (id: number) => boolean,
 ): ReturnType<LeaderChoice> {
   const quorum = stage.pickQuorum(candidate, isShunned);
-  if (quorum.some((id) => stage.isCutOff(id))) await stage.reconnect();
   if (stage.findNewestLeader() === candidate) return quorum;
 
   await prepare(stage, candidate);
@@ -168,7 +165,6 @@ async function serveClients(
     for (const id of new Set(quorum)) if (random.happens(sometimes)) await stage.act("compact", id);
   const deposed = stage.listLeaders().find((id) => stage.termOf(id) < stage.termOf(leader));
   if (deposed !== undefined && stage.may("read") && random.happens(sometimes)) {
-    await stage.reconnect();
     await stage.beginMove();
     await readAtOldLeader(stage, deposed);
   }

@@ -21,7 +21,6 @@ export const neededBy: Readonly<Partial<Record<Ingredient, string>>> = {
   "random/usurp": "read-any-ack",
   "sweep/delay": "stale-append",
   "sweep/failed job": "ignoresWriteError",
-  "sweep/isolation": "stale-append",
   "sweep/lost write": "first-entry-counted-early-a9f696a91",
   "sweep/read": "sole-voter-reads-early-b8a3280",
   "sweep/restart": "restart-drops-joint-e515a67",
