@@ -165,6 +165,23 @@ slowTest("a scenario's candidate wins although leases outlast half a timeout", a
   expect(reached).toEqual(expect.arrayContaining(["a new leader", "repairing a log"]));
 });
 
+slowTest("a scenario's elections begin with a timeout, or with a transfer", async (context) => {
+  const { runs } = await collectRuns(textbookCommand("plain"), {
+    seed: getTestSeed(context),
+    steps: 20_000,
+    members: [3],
+    without: onlyFaults("restart"),
+  });
+  const beginnings = runs
+    .filter(({ ingredients }) => ingredients.startsWith("repairing"))
+    .map(
+      ({ run }) =>
+        run.steps.find(({ op, member }) => op === "transfer" || (op === "timeout" && member === 2))
+          ?.op,
+    );
+  expect(new Set(beginnings)).toStrictEqual(new Set(["timeout", "transfer"]));
+});
+
 extendedTest("each risky situation comes about in the textbook Raft", async (context) => {
   const options = `--steps 300000 --seed ${getTestSeed(context)}`;
   const { situations } = await searchWithAdapter(options, textbookCommand("sendsEarly"));
