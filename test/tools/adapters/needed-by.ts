@@ -1,10 +1,10 @@
 /**
- * For each move of the random runs and each fault of the sweep, a bug that takes longer to find without it. A move
+ * For each move of the random runs and each fault of the sweep, a bug that fewer runs show without it. A move
  * that is a single command has no row, since each command that an adapter lists must be given.
  *
  * Each half of the search is measured alone, since the other would often find the bug first. A bug is one of
- * planted-bugs.ts or openraft-bugs.ts, or else a switch of the textbook Raft. The steps vary tenfold with the seed, so
- * compare several.
+ * planted-bugs.ts or openraft-bugs.ts, or else a switch of the textbook Raft. The counts are small, so compare
+ * several seeds.
  */
 
 import type { Ingredient } from "#checker/adapters/search/permission.ts";
@@ -22,9 +22,9 @@ export const neededBy: Readonly<Partial<Record<Ingredient, string>>> = {
   "sweep/delay": "stale-append",
   "sweep/failed job": "ignoresWriteError",
   "sweep/lost write": "first-entry-counted-early-a9f696a91",
-  "sweep/read": "sole-voter-reads-early-b8a3280",
+  "sweep/read": "read-any-ack",
   "sweep/restart": "restart-drops-joint-e515a67",
-  "sweep/slow job": "readsUnapplied",
+  "sweep/slow job": "readsWhileStalled",
   "sweep/timeout": "campaigns-during-restore",
-  "sweep/transfer": "timeout-now-skips-checks",
+  "sweep/transfer": "transfer-gets-second-vote",
 };

@@ -1,6 +1,6 @@
 /**
  * Measures `quorate test`: its speed with the adapter for etcd's library, how soon it finds each bug, and
- * how much longer that takes without one of its moves or faults.
+ * how much less often a bug shows without one of its moves or faults.
  */
 
 import { spawnSync } from "node:child_process";
@@ -8,7 +8,7 @@ import { mkdtempSync, rmSync } from "node:fs";
 import { tmpdir } from "node:os";
 import { join } from "node:path";
 
-import { once, uniq } from "es-toolkit";
+import { once, sumBy, uniq } from "es-toolkit";
 
 import type { TestReport } from "#checker/adapters/report/schema.ts";
 import type { Run } from "#checker/adapters/run/run.ts";
@@ -122,31 +122,40 @@ async function measureFinds(
   );
 }
 
-/** An empty cell means that the steps were not enough. */
+/** Counts the runs that fail. The steps until the first one vary tenfold with the seed, and would hide the difference. */
 async function measureNeeds(
   ingredients: readonly Ingredient[],
   plant: (bug: string) => string[],
   { seeds, steps }: AdapterBenchmarkOptions,
 ): Promise<void> {
-  const printRow = startTable({ "move or fault": 29, bug: 38, seed: 4, with: 9, without: 9 });
+  const printRow = startTable({
+    "move or fault": 29,
+    bug: 38,
+    seed: 4,
+    "runs with": 9,
+    without: 7,
+  });
   for (const ingredient of ingredients) {
     const bug = neededBy[ingredient]!;
     const otherHalf = ingredient.startsWith("sweep/") ? "random" : "sweep";
     for (const seed of seeds) {
-      const usual = await findFirstFailure(plant(bug), seed, steps, [otherHalf]);
-      const lacking = await findFirstFailure(plant(bug), seed, steps, [otherHalf, ingredient]);
-      printRow([ingredient, bug, seed, usual.foundAfter ?? "", lacking.foundAfter ?? ""]);
+      const countRuns = async (...without: Ingredient[]): Promise<number> => {
+        const options = { seed, steps, without, stopsAtFirst: false };
+        return sumBy((await searchCommand(plant(bug), options)).failures, ({ runs }) => runs);
+      };
+      printRow([
+        ingredient,
+        bug,
+        seed,
+        await countRuns(otherHalf),
+        await countRuns(otherHalf, ingredient),
+      ]);
     }
   }
 }
 
 /** Both adapters are deterministic, so this spares the time that confirming and shrinking would take. */
-async function findFirstFailure(
-  command: readonly string[],
-  seed: number,
-  steps: number,
-  without: readonly Ingredient[] = [],
-) {
+async function findFirstFailure(command: readonly string[], seed: number, steps: number) {
   const origins = new Map<string | undefined, readonly Ingredient[]>();
   const onRun = ({ violation }: Run, ingredients: readonly Ingredient[]) =>
     origins.getOrInsert(violation?.key, ingredients);
@@ -155,7 +164,7 @@ async function findFirstFailure(
   try {
     const onFailure = () => void (isFound = true);
     // A bug can make its library loop without end.
-    const options = { seed, steps, without, limits, onFailure, onRun, maxCallMs: 60_000 };
+    const options = { seed, steps, limits, onFailure, onRun, maxCallMs: 60_000 };
     const [failure] = (await searchCommand(command, options)).failures;
     return {
       foundAfter: failure?.foundAfter ?? null,
