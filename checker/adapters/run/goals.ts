@@ -47,20 +47,17 @@ export async function reachGoal(cluster: CalmCluster, goal: RunGoal): Promise<bo
 
   const client = new Client(cluster, goal);
   let ledAt = -Infinity;
-  let doubtedAt = Infinity;
+  let doubtedAt: number | undefined;
   for (; cluster.now < end && cluster.floodedTicks < lastFlood; await cluster.tick()) {
-    // The doubt may only be about a follower that has yet to hear of a change. So a leader can still reach the
-    // goal, but no longer fail it.
-    if (cluster.mayLackQuorum) doubtedAt = Math.min(doubtedAt, cluster.now);
-    const grace = cluster.leader === 0 ? 0 : electionTicks;
-    if (cluster.now - doubtedAt >= grace) break;
+    if (cluster.mayLackQuorum) doubtedAt ??= cluster.now;
+    if (doubtedAt !== undefined && !mayOutlastDoubt(cluster, doubtedAt)) break;
     if (cluster.leader === 0) continue;
     if (goal.isReached()) return true;
     ledAt = cluster.now;
     if (client.mustWrite) await client.write();
     if (client.mustAsk) await client.ask();
   }
-  if (doubtedAt !== Infinity) return cluster.abandon();
+  if (doubtedAt !== undefined) return cluster.abandon();
 
   const wait =
     cluster.now < end ? `${patience} ticks full of messages` : `${patience} election timeouts`;
@@ -71,6 +68,13 @@ export async function reachGoal(cluster: CalmCluster, goal: RunGoal): Promise<bo
   run.recovery!.isExcused = true;
   return false;
 }
+
+/**
+ * A cluster also seems to lack its quorum while a follower has yet to hear of a change of members. So its leader gets
+ * one election timeout to reach the goal all the same. If it does not, the recovery is not judged.
+ */
+const mayOutlastDoubt = ({ leader, now, electionTicks }: CalmCluster, doubtedAt: number): boolean =>
+  leader !== 0 && now - doubtedAt < electionTicks;
 
 class Client {
   #attempts = 0;

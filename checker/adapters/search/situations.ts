@@ -1,7 +1,7 @@
 /**
  * Reduces a step to a small number that says what kind of step it was, and how the members stood to each other.
  * For example: "a follower cut its log on a message from a leader of the same term, whose log conflicts with its
- * own". The guide counts these. Whatever the adapter does not report counts as equal.
+ * own". The guide counts the second part, and the sweep the first. Whatever the adapter does not report counts as equal.
  */
 
 import {
