@@ -143,6 +143,32 @@ test("a recovery loses what it passes over, but not what is on its way when the 
   );
 });
 
+test("a member is down only after the recovery has ended its stall", () => {
+  const run = new ScriptedRun();
+  run.take("stall", 3, {});
+  run.stopFaults();
+  run.take("sync", 3, { log: [1, 1] });
+  run.take("tick", 1, { sends: ["Vote 2"] });
+  const table = formatRunTable(run.finish([3])).join("\n");
+  expect(table).toMatchInlineSnapshot(`
+    "   #                                                              1    2    3
+          start                                                       F 1  F 1  F 1
+                                                                      |    |    |
+       1  the disk of 3 stalls
+          faults stop
+       2  the disk of 3 completes its writes                          .    .    |1 1
+          3 goes down for good
+          the run ends 9,000 steps later                              .    .    down
+          end                                                         F 1  F 1  down
+                                                                      |    |    |1 1
+          In the last election timeout:
+          - 1 sends 10 Heartbeat to 2
+      Cells show role (Leader, or F for any other) and term. A dot means no change.
+      A log such as 1 1|2 lists the terms of its entries, and is committed up to the
+        bar."
+  `);
+});
+
 test("a step says what it grants, overwrites, commits and sends, and a candidate has its own role", () => {
   const run = new ScriptedRun();
   run.take("propose", 3, { log: [1, 1] });

@@ -35,9 +35,10 @@ export function buildRunTimeline(run: ShownRun): GroupedTimeline {
   const { recovery, property, setup } = run;
   const placed = placeSteps(run);
   const initial = toTimelineStates(placed.initial);
-  const markers = recovery ? listMarkers(recovery, placed.steps, run.steps.length) : [];
+  const absence = findAbsence(run, placed.steps);
+  const markers = recovery ? listMarkers(recovery, placed.steps, run.steps.length, absence) : [];
   const ranges = groupSteps(placed.steps, uniq(markers.map(({ step }) => step)));
-  const steps = convertSteps(placed.steps, ranges, initial, recovery?.down ?? []);
+  const steps = convertSteps(placed.steps, ranges, initial, absence);
 
   if (recovery !== undefined) {
     const outcomes = recovery.finalStates.map((state, i) => ({ member: i + 1, state }));
@@ -73,18 +74,38 @@ export function buildRunTimeline(run: ShownRun): GroupedTimeline {
   };
 }
 
-function listMarkers({ down, marks }: SavedRecovery, steps: readonly PlacedStep[], start: number) {
-  const verb = down.length === 1 ? "stays" : "stay";
-  const absence = down.length === 0 ? "" : `, but ${formatList(down.map(String))} ${verb} down`;
+/** The members that are down during a recovery, from the step with the index `start` on. */
+interface Absence {
+  readonly down: readonly number[];
+  readonly start: number;
+}
+
+/** A recovery first ends every stall and restarts every stopped member, even one that it then does without. */
+function findAbsence({ steps, recovery }: ShownRun, placed: readonly PlacedStep[]): Absence {
+  const down = recovery?.down ?? [];
+  const last = placed.findLastIndex(({ member }) => down.includes(member));
+  return { down, start: Math.max(steps.length, last + 1) };
+}
+
+function listMarkers(
+  { marks }: SavedRecovery,
+  steps: readonly PlacedStep[],
+  start: number,
+  absence: Absence,
+) {
+  const names = formatList(absence.down.map(String));
+  const [go, stay] = absence.down.length === 1 ? ["goes", "stays"] : ["go", "stay"];
+  const first = [{ step: start, text: "faults stop" }];
+  if (absence.start > start)
+    first.push({ step: absence.start, text: `${names} ${go} down for good` });
+  else if (absence.down.length > 0) first[0]!.text += `, but ${names} ${stay} down`;
+
   const later = marks.map(({ step, text }) => ({
     step: steps.findIndex(({ id }) => id === step),
     text,
   }));
   // The others lie in the part of the recovery that was not saved.
-  return [
-    { step: start, text: `faults stop${absence}` },
-    ...later.filter(({ step }) => step >= start),
-  ];
+  return [...first, ...later.filter(({ step }) => step >= start)];
 }
 
 const numberSteps = (ranges: readonly RunRange[]): Map<number, number> =>
@@ -100,7 +121,7 @@ function convertSteps(
   placed: readonly PlacedStep[],
   ranges: readonly RunRange[],
   initial: MemberStatesByName,
-  down: readonly number[],
+  absence: Absence,
 ): TimelineStep[] {
   const steps: TimelineStep[] = [];
   const clocks = new Map<number, number>();
@@ -118,7 +139,7 @@ function convertSteps(
         description: describeStep(step),
         lines: [],
         before: steps.at(-1)?.after ?? initial,
-        after: toTimelineStates(step.after, step.isRecovery ? down : []),
+        after: toTimelineStates(step.after, index >= absence.start ? absence.down : []),
         isNotable,
         holdsPlayback: isNotable,
         isMinor: isRepetition || (!isNotable && op === "tick"),
