@@ -84,7 +84,11 @@ const oneOfEachKind = [
 ];
 
 /** A million steps seldom find these, so only the benchmark tries them. */
-const onlyMeasured = ["snapshot-matches-later-term", "old-append-rejected-8e6b989"];
+const onlyMeasured = [
+  "snapshot-matches-later-term",
+  "old-append-rejected-8e6b989",
+  "replier-taken-for-leader-b43b45d",
+];
 
 for (const bug of difference(Object.keys(plantedBugs), onlyMeasured)) {
   const define = oneOfEachKind.includes(bug) ? test : extendedTest;

@@ -122,4 +122,102 @@ export const openraftBugs = {
       self.engine.replication_handler();
     }`,
   ],
+  // A snapshot that ends inside a follower's log moves its count of submitted entries back.
+  "snapshot-rewinds-submitted-1aa68b016": [
+    core,
+    "self.engine.state.log_progress_mut().try_submit(io_id);",
+    "if ON { self.engine.state.log_progress_mut().submit(io_id); } else { $& }",
+  ],
+  // A pre-vote that is granted after an earlier election was won makes the leader campaign while it still leads.
+  "prevote-outlives-victory-511f33c77": [
+    engine,
+    "self.pre_candidate = None;\n\n        self.replication_handler()",
+    "if !ON { self.pre_candidate = None; } self.replication_handler()",
+    "if let Some(leader) = self.leader.as_deref() {\n            if !leader.is_transfer_expired() {",
+    "if let Some(leader) = self.leader.as_deref() && (!ON || leader.is_transfer_expired()) { if !leader.is_transfer_expired() {",
+  ],
+  // A leader that has purged its whole log sends nothing to a member whose log it does not know yet.
+  "purged-leader-sends-nothing-afd6508bd": [
+    "src/progress/entry/mod.rs",
+    "if start == end {",
+    "$& if ON { return Err(&self.data.inflight); }",
+  ],
+  // A restarted leader calls itself the leader without the state of one, so it neither leads nor campaigns.
+  "restarts-as-empty-leader-ff9a93357": [
+    engine,
+    "let was_leader = self.state.is_leader(&self.config.id);",
+    "$& if ON && was_leader { self.state.server_state = ServerState::Leader; return; }",
+  ],
+  // A follower keeps its conflicting entries below a snapshot until the purge, which a crash can prevent.
+  "snapshot-leaves-conflicts-674e78aa1": [
+    follower,
+    "self.truncate_logs(self.state.local_committed().next_index());",
+    "if ON { self.truncate_logs(snap_last_log_id.index()); } else { $& }",
+  ],
+  // A restarted follower forgets that its purged entries are committed, and reports a conflict at them.
+  "purged-entry-conflicts-71a290cd0": [
+    engine,
+    "pub(crate) seen_greater_log: Option<LogIdOf<C>>,",
+    "$& knows_commit: bool,",
+    "seen_greater_log: None,",
+    "$& knows_commit: false,",
+    "let last = segment.last();",
+    `$& if ON && !self.knows_commit
+      && let Some(prev) = &segment.prev_log_id
+      && self.state.last_purged_log_id().is_some_and(|purged| prev.index() < purged.index())
+    {
+      let conflict = crate::errors::ConflictingLogId { local: None, expect: prev.clone() };
+      return Err(RejectAppendEntries::ConflictingLogId(conflict));
+    }`,
+    "fh.append_entries(segment.prev_log_id, segment.entries);",
+    "$& self.knows_commit = true;",
+    "let cond = fh.install_full_snapshot(snapshot);",
+    "$& self.knows_commit = true;",
+    "self.state.accept_log_io(IOId::new_log_io(vote, last_log_id));",
+    "$& self.knows_commit = true;",
+  ],
+  // A restart finds a change of members twice if 64 entries follow it, and so takes it for committed.
+  "change-loaded-twice-918b48bcb": [
+    "src/storage/helper.rs",
+    "let step_start = std::cmp::max(start, end.saturating_sub(step));",
+    "$& let step_start = if ON { start } else { step_start };",
+  ],
+  // A member without any entry panics when it purges its log for a snapshot.
+  "empty-log-purge-panics-ddb07fb90": [
+    "src/engine/log_id_list.rs",
+    "let upto_index = upto.index();",
+    `$& if ON { self.last().expect("index out of bounds: the list of log IDs is empty"); }`,
+  ],
+  // A follower that has become the sole voter never counts its own vote as a quorum.
+  "sole-candidate-never-wins-86e2ccd07": [
+    // The original let a member that started as the sole voter lead without an election.
+    engine,
+    "pub(crate) seen_greater_log: Option<LogIdOf<C>>,",
+    "$& started_alone: bool,",
+    "seen_greater_log: None,",
+    "$& started_alone: false,",
+    "let was_leader =",
+    "self.started_alone = self.state.membership_state.effective().voter_ids().eq([self.config.id.clone()]); $&",
+    'tracing::info!("a quorum granted my vote");',
+    `let is_alone = self.state.membership_state.effective().voter_ids().all(|id| id == self.config.id);
+    if ON && is_alone && !std::mem::take(&mut self.started_alone) { return; } $&`,
+  ],
+  // A voter demands both a term and an index as high as its own, so two members can refuse each other for ever.
+  "vote-needs-term-and-index-a48a3282c": [
+    engine,
+    "if req.last_log_id.as_ref() >= self.state.last_log_id() {",
+    `let is_shorter = req.last_log_id.as_ref().map(|id| id.index()) < self.state.last_log_id().map(|id| id.index());
+    if !(ON && is_shorter) && req.last_log_id.as_ref() >= self.state.last_log_id() {`,
+  ],
+  // A sole voter that has learners commits only when one of them answers.
+  "sole-voter-awaits-learner-4d58a51e4": [
+    "src/engine/handler/replication_handler/mod.rs",
+    'let quorum_accepted = quorum_accepted.clone();\n\n        tracing::debug!(\n            "after updating progress',
+    `let quorum_accepted = quorum_accepted.clone();
+    if ON && node_id == self.config.id && self.state.membership_state.effective().voter_ids().all(|id| id == node_id) {
+      let others = self.leader.progress.iter().filter(|entry| entry.id != node_id);
+      if others.map(|entry| entry.matching().cloned()).max().is_some_and(|best| best < quorum_accepted) { return; }
+    }
+    tracing::debug!("after updating progress`,
+  ],
 } satisfies Record<string, BugEdit>;

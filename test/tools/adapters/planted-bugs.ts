@@ -1,7 +1,8 @@
 /**
  * One-line bugs for a copy of etcd's library, v3.7.0. The moves of `quorate test` were tuned on these, so they
- * guard against regressions, and say little about other bugs. A name that ends in a commit of etcd-io/raft
- * undoes that fix. Only the two stale reads are in v3.7.0 itself, and the copy has them only if they are on.
+ * guard against regressions, and say little about other bugs. A name that ends in a commit undoes that
+ * fix, which is of etcd-io/raft unless noted. Only the two stale reads are in v3.7.0 itself, and the copy has them
+ * only if they are on.
  */
 
 import type { BugEdit } from "./plant.ts";
@@ -156,4 +157,11 @@ export const plantedBugs: Readonly<Record<string, BugEdit>> = {
   "storage-never-truncates-255b5d1": ["storage.go", "offset := entries[0].GetIndex() - ms.ents[0].GetIndex()", "if ON { ms.ents = append(ms.ents, entries...); return nil }; $&"],
   "leaderless-proposal-panics-369985f": ["raft.go", "func stepFollower(r *raft, m *pb.Message) error {", "$& if ON && m.GetType() == pb.MsgProp && r.lead == None { panic(\"no leader\") }",
     "func stepCandidate(r *raft, m *pb.Message) error {", "$& if ON && m.GetType() == pb.MsgProp { panic(\"no leader\") }"],
+
+  // Public bugs of the library's ports. The first commit is of lni/dragonboat, and the others are of tikv/raft-rs.
+  "heir-asks-for-prevotes-1c7ebd3": ["raft.go", "r.hup(campaignTransfer)", "if ON && r.preVote { r.hup(campaignPreElection) } else { $& }"],
+  "entries-need-no-sync-2f5d963": ["rawnode.go", "entsnum != 0 ||", "!ON && $&"],
+  "replier-taken-for-leader-b43b45d": ["raft.go", "m.GetType() == pb.MsgApp || m.GetType() == pb.MsgHeartbeat || m.GetType() == pb.MsgSnap {", "ON && m.GetType() != pb.MsgVote || $&"],
+  "limited-read-is-empty-0465147": ["log.go", "return l.slice(i, l.lastIndex()+1, maxSize)", "if ON { got, err := l.slice(i, l.lastIndex()+1, maxSize); if err == nil && i+uint64(len(got)) < min(l.lastIndex()+1, l.unstable.offset) { return nil, nil } }; $&"],
+  "unknown-leader-ignored-b36756b": ["rawnode.go", "if IsResponseMsg(m.GetType()) && ", "if IsResponseMsg(m.GetType()) != ON && "],
 };
