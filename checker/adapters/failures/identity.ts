@@ -2,6 +2,7 @@
  * Decides whether two failing runs show the same bug. Their properties must agree, and so must the words and the
  * place of a panic. Other violations have no such text, so they are told apart by what is unusual about the member
  * that violates the property: a stale read at a sole voter is another bug than one at a leader that has been removed.
+ * No single member is to blame for a cluster that is stuck, so there it is what is unusual about the cluster.
  *
  * A long run has many such *circumstances* by chance, and shrinking leaves those that its bug needs. So a shrunk
  * failure covers each run that has at least its circumstances.
@@ -10,6 +11,7 @@
 import { isSubset, range } from "es-toolkit";
 
 import { hiddenArgument } from "#checker/adapters/protocol/hide-arguments.ts";
+import { membershipOps } from "#checker/adapters/run/answer-errors.ts";
 import { formatKey, keepLetters, type PropertyName } from "#checker/adapters/run/properties.ts";
 import type { Run } from "#checker/adapters/run/run.ts";
 import type { Schedule } from "#checker/adapters/run/schedule.ts";
@@ -18,7 +20,7 @@ import type { SavedRun } from "./saved-run.ts";
 
 export interface FailureIdentity {
   readonly key: string;
-  readonly circumstances: ("soleVoter" | "noVoter" | "stalled")[];
+  readonly circumstances: ("soleVoter" | "noVoter" | "stalled" | "memberDown" | "changedMembers")[];
 }
 
 export const covers = (general: FailureIdentity, special: FailureIdentity): boolean =>
@@ -70,11 +72,16 @@ function listCircumstances(
   { setup, steps, recovery }: Schedule,
   findVoters: (member: number) => readonly number[] | undefined,
 ): FailureIdentity["circumstances"] {
-  const member = steps.at(-1)?.member;
-  // No single member is to blame for a recovery.
-  if (member === undefined || property === "NoPanic" || recovery !== undefined) return [];
-
   const circumstances: FailureIdentity["circumstances"] = [];
+  if (recovery !== undefined) {
+    if (recovery.down.length > 0) circumstances.push("memberDown");
+    if (recovery.tasks.includes("change") || steps.some(({ op }) => membershipOps.includes(op)))
+      circumstances.push("changedMembers");
+    return circumstances;
+  }
+
+  const member = steps.at(-1)?.member;
+  if (member === undefined || property === "NoPanic") return [];
   const voters = findVoters(member) ?? range(1, setup.voters + 1);
   if (!voters.includes(member)) circumstances.push("noVoter");
   else if (voters.length === 1) circumstances.push("soleVoter");

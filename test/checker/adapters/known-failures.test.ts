@@ -15,7 +15,15 @@ import { describePanic } from "#checker/adapters/run/panics.ts";
 import { runWithoutDefaults } from "#test/checker/cli/in-process.ts";
 import { slowTest } from "#test/support/suite.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
-import { searchToy, searchWithAdapter, soloCommand, testAdapter, testToy, unwrap } from "./toy.ts";
+import {
+  searchToy,
+  searchWithAdapter,
+  soloCommand,
+  testAdapter,
+  testToy,
+  textbookCommand,
+  unwrap,
+} from "./toy.ts";
 
 const traceback = (line: string, error: string) =>
   `Traceback (most recent call last):\n  File "a.py", line 9, in ${line}\n    pass\n${error}`;
@@ -159,6 +167,30 @@ slowTest("a known failure that is fixed hides no new bug with its property", asy
   expect(report.failures).toContainEqual(
     expect.objectContaining({ property: "LeaderCompleteness" }),
   );
+});
+
+slowTest("a known failure stays known if other options lead its steps astray", async (context) => {
+  const known = createTempDirectory(context);
+  const command = (...switches: string[]) => textbookCommand("plain", "votesTwice", ...switches);
+  const found = await searchWithAdapter("--first --skip VoteOncePerTerm --out", command(), known);
+  expect(found.failures).toMatchObject([{ property: "ElectionSafety" }]);
+
+  const search = (adapter: string[]) => searchWithAdapter("--steps 100 --known", adapter, known);
+  expect((await search(command("preVote"))).lapsedFiles).toBeUndefined();
+  expect((await search(textbookCommand("plain", "preVote"))).lapsedFiles).toHaveLength(1);
+});
+
+slowTest("a known deadlock after a change of members hides none without one", async (context) => {
+  const known = createTempDirectory(context);
+  const old = ["plain", "changesOnApply", "joinerRefusesVotes"];
+  const noLeader = { reason: expect.stringMatching(/^no leader is elected/) as string };
+  const found = await searchWithAdapter("--first --out", textbookCommand(...old), known);
+  expect(found.failures).toMatchObject([noLeader]);
+
+  const both = textbookCommand(...old, "refusesShorterLog");
+  const report = await searchWithAdapter("--first --steps 200000 --known", both, known);
+  expect(report.lapsedFiles).toBeUndefined();
+  expect(report.failures).toMatchObject([noLeader]);
 });
 
 slowTest("a panic that release 1.4 has saved is known too", async () => {

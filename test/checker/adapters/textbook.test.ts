@@ -42,6 +42,7 @@ for (const [switches, property] of [
   ["appliesTwice network=once", "OnlyProposedValues"],
   ["readsUnapplied acksAtCommit appliesLate", "LinearizableReads"],
   ["forgetsReaders", "ClientsGetAnswers"],
+  ["refusesShorterLog", "EventuallyRecovers"],
 ] as const) {
   extendedTest(`${switches} violates ${property}`, async (context) => {
     const { failures } = await search(

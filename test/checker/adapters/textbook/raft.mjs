@@ -119,6 +119,7 @@ export class Raft {
     const ignoresVote = switches.votesTwice || (switches.votesAgainAfterRestart && !this.hasVoted);
     const isFree = term > this.term || [0, from].includes(this.vote) || ignoresVote;
     if (!isUpToDate || !isFree) return;
+    if (switches.refusesShorterLog && lastIndex < log.lastIndex) return;
     if (switches.joinerRefusesVotes && !listVoters(this.config).includes(this.id)) return;
 
     if (!isPreVote) {

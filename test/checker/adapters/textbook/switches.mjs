@@ -39,6 +39,8 @@ const bugs = {
   snapshotLacksVoters: "A member that installs a snapshot keeps the voters that it had",
   keepsOlderSnapshot: "A member's own snapshot replaces a later one that has arrived meanwhile",
   changesBeforeCommit: "A leader changes the members before it has committed an entry of its term",
+  refusesShorterLog:
+    "A member refuses a candidate with a shorter log, even if its last term is later",
   joinerRefusesVotes: "A member votes only once it knows that it is a voter",
   appliesTwice: "Every write is applied twice",
   acksNextWrite: "Applying one write acknowledges the newest that waits",
