@@ -5,7 +5,12 @@ import { join } from "node:path";
 
 import { expect, test } from "vitest";
 
-import { identifySavedFailure, matchesKey } from "#checker/adapters/failures/identity.ts";
+import {
+  covers,
+  identifySavedFailure,
+  identifySavedRun,
+  matchesKey,
+} from "#checker/adapters/failures/identity.ts";
 import type { SavedRun } from "#checker/adapters/failures/saved-run.ts";
 import { hideArguments } from "#checker/adapters/protocol/hide-arguments.ts";
 import { readLastWords, readPanic } from "#checker/adapters/protocol/last-words.ts";
@@ -13,8 +18,9 @@ import type { TestReport } from "#checker/adapters/report/schema.ts";
 import { listCoverage } from "#checker/adapters/report/wording.ts";
 import { describePanic } from "#checker/adapters/run/panics.ts";
 import { runWithoutDefaults } from "#test/checker/cli/in-process.ts";
-import { slowTest } from "#test/support/suite.ts";
+import { extendedTest, slowTest } from "#test/support/suite.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
+import { ScriptedRun } from "./scripted-run.ts";
 import {
   searchToy,
   searchWithAdapter,
@@ -180,18 +186,35 @@ slowTest("a known failure stays known if other options lead its steps astray", a
   expect((await search(textbookCommand("plain", "preVote"))).lapsedFiles).toHaveLength(1);
 });
 
-slowTest("a known deadlock after a change of members hides none without one", async (context) => {
-  const known = createTempDirectory(context);
-  const old = ["plain", "changesOnApply", "joinerRefusesVotes"];
-  const noLeader = { reason: expect.stringMatching(/^no leader is elected/) as string };
-  const found = await searchWithAdapter("--first --out", textbookCommand(...old), known);
-  expect(found.failures).toMatchObject([noLeader]);
-
-  const both = textbookCommand(...old, "refusesShorterLog");
-  const report = await searchWithAdapter("--first --steps 200000 --known", both, known);
-  expect(report.lapsedFiles).toBeUndefined();
-  expect(report.failures).toMatchObject([noLeader]);
+test("a cluster that is stuck with a member down, or after a change, covers none without that", () => {
+  const identifyStuck = (op: "propose" | "remove", down: number[]) => {
+    const run = new ScriptedRun();
+    run.take(op, 1, {});
+    run.stopFaults();
+    return identifySavedRun(run.finish(down));
+  };
+  const plain = identifyStuck("propose", []);
+  const [down, changed] = [identifyStuck("propose", [3]), identifyStuck("remove", [])];
+  expect([covers(plain, down), covers(plain, changed)]).toStrictEqual([true, true]);
+  expect([covers(down, plain), covers(changed, plain)]).toStrictEqual([false, false]);
+  expect([covers(down, changed), covers(changed, down)]).toStrictEqual([false, false]);
 });
+
+extendedTest(
+  "a known deadlock after a change of members hides none without one",
+  async (context) => {
+    const known = createTempDirectory(context);
+    const old = ["plain", "changesOnApply", "joinerRefusesVotes"];
+    const noLeader = { reason: expect.stringMatching(/^no leader is elected/) as string };
+    const found = await searchWithAdapter("--first --out", textbookCommand(...old), known);
+    expect(found.failures).toMatchObject([noLeader]);
+
+    const both = textbookCommand(...old, "refusesShorterLog");
+    const report = await searchWithAdapter("--first --known", both, known);
+    expect(report.lapsedFiles).toBeUndefined();
+    expect(report.failures).toMatchObject([noLeader]);
+  },
+);
 
 slowTest("a panic that release 1.4 has saved is known too", async () => {
   const file = join(import.meta.dirname, "archive/NoPanic.json");
