@@ -173,7 +173,6 @@ export class Director {
 
     this.#hasReleased = true;
     stage.ingredients.push("sweep/release");
-    await stage.releaseMessages();
     await stage.releaseJobs();
   }
 

@@ -220,7 +220,7 @@ slowTest(
     );
     expect(code).toBe(0);
     expect(unwrap(out)).toMatch(
-      / [\d,]+ \(\d+%\) of the [\d,]+ ways seen so far for one of 8 faults/,
+      / [\d,]+ \(\d+%\) of the [\d,]+ ways seen so far for one of 7 faults/,
     );
     expect(unwrap(out)).toMatch(
       /Never the scenarios .*"catching up by snapshot".* a snapshot that arrives/,

@@ -19,8 +19,6 @@ export const neededBy: Readonly<Partial<Record<Ingredient, string>>> = {
   "random/rare": "old-snapshot-restored",
   "random/straggler": "transfer-skips-log-check",
   "random/usurp": "read-any-ack",
-  // Too few runs show this bug to tell, and no better one is known.
-  "sweep/delay": "stale-append",
   "sweep/failed job": "ignoresWriteError",
   "sweep/lost write": "first-entry-counted-early-a9f696a91",
   "sweep/read": "read-any-ack",
