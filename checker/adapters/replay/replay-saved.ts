@@ -13,8 +13,6 @@ import {
   type RunDifference,
 } from "#checker/adapters/failures/differences.ts";
 import {
-  covers,
-  identifyRun,
   identifySavedFailure,
   identifySavedRun,
   matchesKey,
@@ -79,21 +77,19 @@ export interface Trial {
 /** Steps that went exactly as before leave little doubt, and a folder of runs must be quick to replay. */
 const nearbySteps = { unchanged: 5000, changed: 40_000 };
 
-const createTrial = (): Trial => ({
-  hello: null,
-  runs: [],
-  difference: null,
-  nearbySteps: 0,
-  unusedFaults: [],
-  detour: null,
-  omission: null,
-  failure: null,
-  outcome: "skipped",
-});
-
 /** @throws UsageError if the adapter does not start, gives a wrong answer, or lacks a command of the run. */
 export async function trySavedRun(saved: SavedRun, options: SavedRunOptions): Promise<Trial> {
-  const trial = createTrial();
+  const trial: Trial = {
+    hello: null,
+    runs: [],
+    difference: null,
+    nearbySteps: 0,
+    unusedFaults: [],
+    detour: null,
+    omission: null,
+    failure: null,
+    outcome: "skipped",
+  };
   if (options.skip.includes(saved.property)) return trial;
 
   try {
@@ -126,27 +122,23 @@ export async function hasLapsed(saved: SavedRun, options: SavedRunOptions): Prom
   const isSteady = isConfirmed(saved) && !comesBackRarely(saved);
   if (property === "NoPanic" || !isSteady || options.skip.includes(property)) return false;
 
-  const trial = createTrial();
+  const trial: Replayed = { hello: null, runs: [] };
   try {
     await repeatSteps(saved, { ...options, waitsForDebugger: false }, trial);
   } catch (error) {
     if (error instanceof LimitReachedError) return false;
     throw error;
   }
-  if (trial.runs.some(({ violation }) => violation !== undefined)) return false;
-  if (hasSameOptions(saved, trial)) return true;
-
-  // Other options, such as a pre-vote, lead the steps astray although the bug is still there.
-  await examineAbsence(saved, options, trial);
-  const { failure } = trial;
-  if (failure === null || !isConfirmed(failure)) return true;
-  return !covers(identifySavedRun(saved), identifyRun(failure.run));
+  return trial.runs.every(({ violation }) => violation === undefined);
 }
 
-const hasSameOptions = ({ setup }: SavedRun, { runs }: Trial): boolean =>
-  runs[0]!.optionsNote === setup.note;
+type Replayed = Pick<Trial, "hello" | "runs">;
 
-async function repeatSteps(saved: SavedRun, options: SavedRunOptions, trial: Trial): Promise<void> {
+async function repeatSteps(
+  saved: SavedRun,
+  options: SavedRunOptions,
+  trial: Replayed,
+): Promise<void> {
   options.limits.throwIfReached();
   // One process serves all of this, so that a debugger has to attach only once.
   await using pool = new AdapterPool({ waitsForDebugger: saved.variety !== "hang", ...options });
@@ -286,11 +278,11 @@ function listUnusedFaults(
 
 function planNearbySearch(saved: SavedRun, options: SavedRunOptions, trial: Trial): SearchOptions {
   const { property, recovery, setup, maxRounds } = saved;
-  const isUnchanged = trial.difference === null && !recovery && hasSameOptions(saved, trial);
+  const isUnchanged =
+    trial.difference === null && !recovery && trial.runs[0]!.optionsNote === setup.note;
 
   return {
     ...options,
-    known: [],
     onTraffic: undefined,
     steps: isUnchanged ? nearbySteps.unchanged : nearbySteps.changed,
     seed: 1,

@@ -175,15 +175,15 @@ slowTest("a known failure that is fixed hides no new bug with its property", asy
   );
 });
 
-slowTest("a known failure stays known if other options lead its steps astray", async (context) => {
+slowTest("a bug that only lies near a known failure is new", async (context) => {
   const known = createTempDirectory(context);
-  const command = (...switches: string[]) => textbookCommand("plain", "votesTwice", ...switches);
-  const found = await searchWithAdapter("--first --skip VoteOncePerTerm --out", command(), known);
-  expect(found.failures).toMatchObject([{ property: "ElectionSafety" }]);
+  const options = "--first --skip VoteOncePerTerm";
+  await searchWithAdapter(`${options} --out`, textbookCommand("plain", "votesTwice"), known);
 
-  const search = (adapter: string[]) => searchWithAdapter("--steps 100 --known", adapter, known);
-  expect((await search(command("preVote"))).lapsedFiles).toBeUndefined();
-  expect((await search(textbookCommand("plain", "preVote"))).lapsedFiles).toHaveLength(1);
+  const other = textbookCommand("plain", "preVote", "forgetsVote");
+  const report = await searchWithAdapter(`${options} --known`, other, known);
+  expect(report.lapsedFiles).toStrictEqual([join(known, "ElectionSafety.json")]);
+  expect(report.failures).toMatchObject([{ property: "ElectionSafety" }]);
 });
 
 test("a cluster that is stuck with a member down, or after a change, covers none without that", () => {
