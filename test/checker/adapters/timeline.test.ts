@@ -169,6 +169,38 @@ test("a member is down only after the recovery has ended its stall", () => {
   `);
 });
 
+test("an election is told step by step if a member has answered, and not voted", () => {
+  const tellElection = (vote: number) => {
+    const run = new ScriptedRun();
+    const request = run.take("timeout", 1, { term: 2, vote: 1, sends: ["Vote 2"] });
+    const reply = run.deliver(request, 2, { term: 2, vote, sends: ["Reply 1"] });
+    run.deliver(reply, 1, { leader: true });
+    return listEvents(run.finish());
+  };
+  expect(tellElection(1)).toStrictEqual(["member 1 times out, and wins term 2 with member 2"]);
+  expect(tellElection(0)).toMatchInlineSnapshot(`
+    [
+      "member 1 times out",
+      "2 gets Vote from 1, and sends Reply",
+      "1 gets Reply from 2, and wins term 2",
+    ]
+  `);
+});
+
+test("a silent tick of a recovery is not told as the only one", () => {
+  const run = new ScriptedRun();
+  elect(run);
+  run.stopFaults();
+  for (const changes of [{}, { leader: false }, {}, { candidate: true }])
+    run.take("tick", 1, changes);
+  expect(listEvents(run.finish()).slice(1, 3)).toMatchInlineSnapshot(`
+    [
+      "time passes at 1, which steps down",
+      "member 1 times out",
+    ]
+  `);
+});
+
 test("a step says what it grants, overwrites, commits and sends, and a candidate has its own role", () => {
   const run = new ScriptedRun();
   run.take("propose", 3, { log: [1, 1] });

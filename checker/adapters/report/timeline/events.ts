@@ -95,9 +95,21 @@ function findElection(steps: Steps, start: number): Steps | null {
       (step.delivered?.sendStep ?? -1) >= timeout.index && step.arrival !== "again";
     const isSilentTick = step.op !== "deliver" && step.sent.length === 0 && isRoutine(step);
     if (!isConsequence && !isSilentTick) return null;
-    if (isVictory(step)) return steps.slice(start, i + 1);
+    if (!isVictory(step)) continue;
+    const election = steps.slice(start, i + 1);
+    return hasAnswerWithoutVote(election) ? null : election;
   }
   return null;
+}
+
+/** The row of an election names all who have answered as its voters. A winner may have miscounted one that is not. */
+function hasAnswerWithoutVote(election: Steps): boolean {
+  const { member: winner, after } = election.at(-1)!;
+  return election.some(({ member, message }) => {
+    if (member !== winner || message === undefined) return false;
+    const { term, vote } = after.get(message.from)!;
+    return vote !== undefined && (vote !== winner || term !== after.get(winner)!.term);
+  });
 }
 
 /** Leaves out what counts up from one repetition to the next: terms, indexes and the numbers of requests. */

@@ -169,7 +169,10 @@ function describeTimer(steps: Steps, times: string): string {
   if (isRoutineTimer(step) && sent.length > 0)
     return `${member} sends ${formatList(listTypes(sent))}${times}`;
   if (isRoutineTimer(step) && op === "timeout") return `${member} waits`;
-  if (sent.length > 0 || op === "timeout") return tellTimeout(step) + times;
+  const stands = stateAfter(step).candidate && !stateBefore(step).candidate;
+  if (sent.length > 0 || op === "timeout" || stands) return tellTimeout(step) + times;
+  // The earlier ticks of a recovery have no row.
+  if (step.isRecovery) return `time passes at ${member}`;
   return `${member} waits for ${formatCountWithNoun(
     sumBy(steps, ({ arg }) => arg),
     "tick",
