@@ -17,6 +17,7 @@ import { readLastWords, readPanic } from "#checker/adapters/protocol/last-words.
 import type { TestReport } from "#checker/adapters/report/schema.ts";
 import { listCoverage } from "#checker/adapters/report/wording.ts";
 import { describePanic } from "#checker/adapters/run/panics.ts";
+import type { TaskName } from "#checker/adapters/run/schedule.ts";
 import { runWithoutDefaults } from "#test/checker/cli/in-process.ts";
 import { extendedTest, slowTest } from "#test/support/suite.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
@@ -178,26 +179,29 @@ slowTest("a known failure that is fixed hides no new bug with its property", asy
 slowTest("a bug that only lies near a known failure is new", async (context) => {
   const known = createTempDirectory(context);
   const options = "--first --skip VoteOncePerTerm";
-  await searchWithAdapter(`${options} --out`, textbookCommand("plain", "votesTwice"), known);
+  await searchWithAdapter(`${options} --out`, textbookCommand("plain", "forgetsVote"), known);
 
-  const other = textbookCommand("plain", "preVote", "forgetsVote");
+  const other = textbookCommand("plain", "preVote", "votesTwice");
   const report = await searchWithAdapter(`${options} --known`, other, known);
   expect(report.lapsedFiles).toStrictEqual([join(known, "ElectionSafety.json")]);
   expect(report.failures).toMatchObject([{ property: "ElectionSafety" }]);
 });
 
 test("a cluster that is stuck with a member down, or after a change, covers none without that", () => {
-  const identifyStuck = (op: "propose" | "remove", down: number[]) => {
+  const identifyStuck = (op: "propose" | "remove", down: number[], tasks: TaskName[] = []) => {
     const run = new ScriptedRun();
     run.take(op, 1, {});
     run.stopFaults();
-    return identifySavedRun(run.finish(down));
+    const saved = run.finish(down);
+    return identifySavedRun({ ...saved, recovery: { ...saved.recovery!, tasks } });
   };
   const plain = identifyStuck("propose", []);
   const [down, changed] = [identifyStuck("propose", [3]), identifyStuck("remove", [])];
   expect([covers(plain, down), covers(plain, changed)]).toStrictEqual([true, true]);
   expect([covers(down, plain), covers(changed, plain)]).toStrictEqual([false, false]);
   expect([covers(down, changed), covers(changed, down)]).toStrictEqual([false, false]);
+  // A recovery's own request is a change too.
+  expect(covers(changed, identifyStuck("propose", [], ["change"]))).toBe(true);
 });
 
 extendedTest(
