@@ -170,15 +170,18 @@ test("a member is down only after the recovery has ended its stall", () => {
 });
 
 test("an election is told step by step if a member has answered, and not voted", () => {
-  const tellElection = (vote: number) => {
+  const tellElection = (voter: { term: number; vote?: number }) => {
     const run = new ScriptedRun();
     const request = run.take("timeout", 1, { term: 2, vote: 1, sends: ["Vote 2"] });
-    const reply = run.deliver(request, 2, { term: 2, vote, sends: ["Reply 1"] });
+    const reply = run.deliver(request, 2, { ...voter, sends: ["Reply 1"] });
     run.deliver(reply, 1, { leader: true });
     return listEvents(run.finish());
   };
-  expect(tellElection(1)).toStrictEqual(["member 1 times out, and wins term 2 with member 2"]);
-  expect(tellElection(0)).toMatchInlineSnapshot(`
+  const oneRow = ["member 1 times out, and wins term 2 with member 2"];
+  expect(tellElection({ term: 2, vote: 1 })).toStrictEqual(oneRow);
+  expect(tellElection({ term: 2 })).toStrictEqual(oneRow);
+  expect(tellElection({ term: 1 })).toHaveLength(3);
+  expect(tellElection({ term: 2, vote: 0 })).toMatchInlineSnapshot(`
     [
       "member 1 times out",
       "2 gets Vote from 1, and sends Reply",

@@ -108,7 +108,8 @@ function hasAnswerWithoutVote(election: Steps): boolean {
   return election.some(({ member, message }) => {
     if (member !== winner || message === undefined) return false;
     const { term, vote } = after.get(message.from)!;
-    return vote !== undefined && (vote !== winner || term !== after.get(winner)!.term);
+    const hasOtherVote = vote !== undefined && vote !== winner;
+    return hasOtherVote || term !== after.get(winner)!.term;
   });
 }
 

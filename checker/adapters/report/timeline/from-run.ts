@@ -93,19 +93,22 @@ function listMarkers(
   start: number,
   absence: Absence,
 ) {
-  const names = formatList(absence.down.map(String));
-  const [go, stay] = absence.down.length === 1 ? ["goes", "stays"] : ["go", "stay"];
-  const first = [{ step: start, text: "faults stop" }];
-  if (absence.start > start)
-    first.push({ step: absence.start, text: `${names} ${go} down for good` });
-  else if (absence.down.length > 0) first[0]!.text += `, but ${names} ${stay} down`;
-
   const later = marks.map(({ step, text }) => ({
     step: steps.findIndex(({ id }) => id === step),
     text,
   }));
   // The others lie in the part of the recovery that was not saved.
-  return [...first, ...later.filter(({ step }) => step >= start)];
+  return [...markEndOfFaults(start, absence), ...later.filter(({ step }) => step >= start)];
+}
+
+function markEndOfFaults(step: number, { down, start: downStep }: Absence) {
+  const stop = { step, text: "faults stop" };
+  if (down.length === 0) return [stop];
+
+  const names = formatList(down.map(String));
+  const [go, stay] = down.length === 1 ? ["goes", "stays"] : ["go", "stay"];
+  if (downStep === step) return [{ step, text: `faults stop, but ${names} ${stay} down` }];
+  return [stop, { step: downStep, text: `${names} ${go} down for good` }];
 }
 
 const numberSteps = (ranges: readonly RunRange[]): Map<number, number> =>

@@ -169,8 +169,8 @@ function describeTimer(steps: Steps, times: string): string {
   if (isRoutineTimer(step) && sent.length > 0)
     return `${member} sends ${formatList(listTypes(sent))}${times}`;
   if (isRoutineTimer(step) && op === "timeout") return `${member} waits`;
-  const stands = stateAfter(step).candidate && !stateBefore(step).candidate;
-  if (sent.length > 0 || op === "timeout" || stands) return tellTimeout(step) + times;
+  const becomesCandidate = stateAfter(step).candidate && !stateBefore(step).candidate;
+  if (sent.length > 0 || op === "timeout" || becomesCandidate) return tellTimeout(step) + times;
   // The earlier ticks of a recovery have no row.
   if (step.isRecovery) return `time passes at ${member}`;
   return `${member} waits for ${formatCountWithNoun(
