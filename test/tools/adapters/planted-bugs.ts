@@ -1,6 +1,6 @@
 /**
- * One-line bugs for a copy of etcd's library, v3.7.0. The moves of `quorate test` were tuned on these, so they
- * guard against regressions, and say little about other bugs. A name that ends in a commit undoes that
+ * One-line bugs for a copy of etcd's library, v3.7.0. The moves of `quorate test` were tuned on most of these,
+ * so they guard against regressions, and say little about other bugs. A name that ends in a commit undoes that
  * fix, which is of etcd-io/raft unless noted. Only the two stale reads are in v3.7.0 itself, and the copy has them
  * only if they are on.
  */
