@@ -31,7 +31,11 @@ export default defineConfig(
   {
     // `incident` and `validate` judge logs and histories, and have no results.
     files: ["checker/**/*.ts", "checker/**/*.tsx"],
-    ignores: ["checker/answer/**", "checker/incident/**", "checker/cli/commands/validate-*"],
+    ignores: [
+      "checker/verdict/**",
+      "checker/analysis/incident/**",
+      "checker/cli/commands/validate-*",
+    ],
     rules: {
       "no-restricted-syntax": [
         "error",
@@ -42,7 +46,7 @@ export default defineConfig(
           "Property[key.name=answer] > Literal[value=pass]",
         ].map((selector) => ({
           selector,
-          message: "Only checker/answer says PASS. Hand it results, and use its answer.",
+          message: "Only checker/verdict says PASS. Hand it results, and use its answer.",
         })),
       ],
     },

@@ -1,3 +1,3 @@
-import type { Answer } from "#checker/answer/decide.ts";
+import type { Answer } from "#checker/verdict/decide.ts";
 
 export const exitCodes = { pass: 0, fail: 1, unknown: 3 } as const satisfies Record<Answer, number>;

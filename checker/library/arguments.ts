@@ -2,16 +2,16 @@
 
 import { isFunction, mapValues } from "es-toolkit";
 
-import { createOptionsValidator } from "#checker/options/options-validator.ts";
+import { createOptionsValidator } from "#checker/model-check/options/options-validator.ts";
 import {
   modelOptionSchemas,
   nameOrDocumentSchema,
   type ModelOptions,
-} from "#checker/options/schema.ts";
-import { resolveVariant } from "#checker/options/setup.ts";
-import { parseVariantDocument } from "#checker/options/variant-files.ts";
-import { loadVariantModuleObject } from "#checker/variants/loading/load.ts";
-import type { VariantModule } from "#checker/variants/types.ts";
+} from "#checker/model-check/options/schema.ts";
+import { resolveVariant } from "#checker/model-check/options/setup.ts";
+import { parseVariantDocument } from "#checker/model-check/options/variant-files.ts";
+import { loadVariantModuleObject } from "#checker/model-check/modules/loading/load.ts";
+import type { VariantModule } from "#checker/model-check/modules/types.ts";
 import type { VariantFile } from "#traces/format/input-files.ts";
 import { parseDurationMs } from "#traces/util/duration.ts";
 import { hasFields } from "#traces/util/json-diff.ts";

@@ -2,26 +2,26 @@
 
 import { isPlainObject, pick } from "es-toolkit";
 
-import type { Answer } from "#checker/answer/decide.ts";
+import type { Answer } from "#checker/verdict/decide.ts";
 import {
   checkOptionSchemas,
   flagNames,
   type QuestionOptions,
-} from "#checker/check/check-options.ts";
-import { findFatalError, selectForEachProperty } from "#checker/check/culprits.ts";
-import { computeDeadlineMs } from "#checker/check/executors/default-limits.ts";
-import { createLocalExecutor } from "#checker/check/executors/this-thread.ts";
-import { planCheck } from "#checker/check/plan.ts";
-import { createQuestion } from "#checker/check/question.ts";
-import { listSearchResults, summarizeRow } from "#checker/check/report/json.ts";
-import type { RowSummary, ReportedResult } from "#checker/check/report/schema.ts";
-import type { Row } from "#checker/check/result.ts";
-import { runCheck } from "#checker/check/run-plan.ts";
-import { retryWithShortestTimeout } from "#checker/check/shorter-timeout.ts";
+} from "#checker/model-check/check/check-options.ts";
+import { findFatalError, selectForEachProperty } from "#checker/model-check/check/culprits.ts";
+import { computeDeadlineMs } from "#checker/core/default-limits.ts";
+import { createLocalExecutor } from "#checker/model-check/check/executors/this-thread.ts";
+import { planCheck } from "#checker/model-check/check/plan.ts";
+import { createQuestion } from "#checker/model-check/check/question.ts";
+import { listSearchResults, summarizeRow } from "#checker/model-check/check/report/json.ts";
+import type { RowSummary, ReportedResult } from "#checker/model-check/check/report/schema.ts";
+import type { Row } from "#checker/model-check/check/result.ts";
+import { runCheck } from "#checker/model-check/check/run-plan.ts";
+import { retryWithShortestTimeout } from "#checker/model-check/check/shorter-timeout.ts";
 import type { UserProperty } from "#checker/core/properties/user-code/user-property.ts";
-import { buildRollout } from "#checker/options/build-rollout.ts";
-import { createOptionsValidator } from "#checker/options/options-validator.ts";
-import { nameOrDocumentSchema, settingNames } from "#checker/options/schema.ts";
+import { buildRollout } from "#checker/model-check/options/build-rollout.ts";
+import { createOptionsValidator } from "#checker/model-check/options/options-validator.ts";
+import { nameOrDocumentSchema, settingNames } from "#checker/model-check/options/schema.ts";
 import type { TraceWithEvents } from "#traces/format/documents.ts";
 import { withEvents } from "#traces/render/counterexample.ts";
 import { UsageError } from "#traces/util/usage-error.ts";

@@ -6,25 +6,32 @@ import type { ScenarioFile } from "#traces/format/input-files.ts";
 import {
   searchLimitOptionSchemas,
   modelOptionSchemas,
+} from "#checker/model-check/options/schema.ts";
+import type { IncidentReport } from "#checker/analysis/incident/schema.ts";
+import type { MemberAlias } from "#checker/analysis/logs/history/history.ts";
+import type { LinearizabilityReport } from "#checker/analysis/jepsen/schema.ts";
+import { dataTypeNames } from "#checker/analysis/jepsen/data-type-names.ts";
+import {
+  classifyFiles,
+  isSkippedFile,
+  readClientHistory,
+} from "#checker/analysis/jepsen/client-files.ts";
+import type { HistoryReadingOptions } from "#checker/analysis/jepsen/client-history.ts";
+import { checkLinearizability } from "#checker/analysis/jepsen/linearizability.ts";
+import { readLogs } from "#checker/analysis/logs/parse/read-logs.ts";
+import {
+  defaultMaxSeconds,
+  startLimits,
   type SearchLimitOptions,
-} from "#checker/options/schema.ts";
-import type { IncidentReport } from "#checker/incident/schema.ts";
-import type { MemberAlias } from "#checker/incident/logs/history/history.ts";
-import type { LinearizabilityReport } from "#checker/jepsen/schema.ts";
-import { dataTypeNames } from "#checker/jepsen/data-type-names.ts";
-import { classifyFiles, isSkippedFile, readClientHistory } from "#checker/jepsen/client-files.ts";
-import type { HistoryReadingOptions } from "#checker/jepsen/client-history.ts";
-import { checkLinearizability } from "#checker/jepsen/linearizability.ts";
-import { readLogs } from "#checker/incident/logs/parse/read-logs.ts";
-import { defaultMaxSeconds, startLimits } from "#checker/check/executors/default-limits.ts";
-import { createLocalExecutor } from "#checker/check/executors/this-thread.ts";
-import { createOptionsValidator } from "#checker/options/options-validator.ts";
-import type { AnalysisOptions } from "#checker/incident/explain/analysis.ts";
-import { compareRemedies, explainIncident } from "#checker/incident/incident.ts";
-import { listTraces } from "#checker/incident/report/traces.ts";
+} from "#checker/core/default-limits.ts";
+import { createLocalExecutor } from "#checker/model-check/check/executors/this-thread.ts";
+import { createOptionsValidator } from "#checker/model-check/options/options-validator.ts";
+import type { AnalysisOptions } from "#checker/analysis/incident/explain/analysis.ts";
+import { compareRemedies, explainIncident } from "#checker/analysis/incident/incident.ts";
+import { listTraces } from "#checker/analysis/incident/report/traces.ts";
 import { toScenarioFile } from "#traces/format/scenario-file.ts";
-import { isUnreadByInvariants } from "#checker/incident/invariants/unread-lines.ts";
-import { validateLogs } from "#checker/incident/invariants/validate.ts";
+import { isUnreadByInvariants } from "#checker/analysis/incident/invariants/unread-lines.ts";
+import { validateLogs } from "#checker/analysis/incident/invariants/validate.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { withEvents } from "#traces/render/counterexample.ts";
 import type { LogSource } from "#traces/files/sources.ts";

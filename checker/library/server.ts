@@ -1,6 +1,6 @@
 /** Gives a script what lies around one member's step: its variant's declarations, and the acts of its server. */
 
-import type { VariantNode } from "#checker/variants/types.ts";
+import type { VariantNode } from "#checker/model-check/modules/types.ts";
 import { awaitsDisk, listRestartStates, stallDisk } from "#model/cluster/faults/power-loss.ts";
 import { listArbitraryChanges } from "#model/cluster/requests/membership-changes.ts";
 import { listOwnInputs } from "#model/cluster/requests/own-inputs.ts";

@@ -4,9 +4,9 @@ import type { UserProperty } from "#checker/core/properties/user-code/user-prope
 import { toStateView, type StateView } from "#checker/core/properties/user-code/views.ts";
 import { resolveModule } from "#checker/core/variant-steps/loaded-module.ts";
 import { assertTraceUsesVariantModule, verifyTrace } from "#checker/library/replay/verify.ts";
-import { createOptionsValidator } from "#checker/options/options-validator.ts";
-import { parseUserProperty } from "#checker/options/property-files.ts";
-import type { VariantModule } from "#checker/variants/types.ts";
+import { createOptionsValidator } from "#checker/model-check/options/options-validator.ts";
+import { parseUserProperty } from "#checker/model-check/options/property-files.ts";
+import type { VariantModule } from "#checker/model-check/modules/types.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { parseTraceDocument } from "#traces/format/read.ts";
 import { pickDefined } from "#traces/util/pick-defined.ts";

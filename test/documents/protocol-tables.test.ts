@@ -12,7 +12,7 @@ import {
   requiredOpDescriptions,
   resetAnswerSchema,
   sentSchema,
-} from "#checker/adapters/protocol/schema.ts";
+} from "#checker/real-code/protocol/schema.ts";
 
 const listFields = (schema: { properties: object; required?: readonly string[] | undefined }) =>
   Object.entries(schema.properties).map(([name, { description }]) => [

@@ -7,7 +7,7 @@ import { range } from "es-toolkit";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 
-import { resolveModelOptions } from "#checker/options/setup.ts";
+import { resolveModelOptions } from "#checker/model-check/options/setup.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import { asLogIndex } from "#model/raft/ids.ts";
 import { withTimeoutDraws, type InputWithoutTimeoutDraws } from "#model/raft/inputs.ts";

@@ -3,9 +3,9 @@
 import { difference } from "es-toolkit";
 import { expect, test } from "vitest";
 
-import { Random } from "#checker/methods/random.ts";
-import { walkRandomly } from "#checker/methods/sampling/walks.ts";
-import { buildModel } from "#checker/options/setup.ts";
+import { Random } from "#checker/core/random.ts";
+import { walkRandomly } from "#checker/model-check/methods/sampling/walks.ts";
+import { buildModel } from "#checker/model-check/options/setup.ts";
 import { clusterActionKinds } from "#model/cluster/actions.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import { ConcreteCluster } from "#model/cluster/concrete.ts";

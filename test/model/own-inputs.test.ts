@@ -3,10 +3,10 @@
 import { memoize } from "es-toolkit";
 import { expect } from "vitest";
 
-import { resolveVariant } from "#checker/options/setup.ts";
-import { ignore, send, update } from "#checker/variants/helpers.ts";
-import { loadVariantModuleObject } from "#checker/variants/loading/load.ts";
-import type { VariantModule } from "#checker/variants/types.ts";
+import { resolveVariant } from "#checker/model-check/options/setup.ts";
+import { ignore, send, update } from "#checker/model-check/modules/helpers.ts";
+import { loadVariantModuleObject } from "#checker/model-check/modules/loading/load.ts";
+import type { VariantModule } from "#checker/model-check/modules/types.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
 import { startPath } from "#model/cluster/path.ts";

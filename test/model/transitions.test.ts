@@ -6,9 +6,9 @@
 import { uniq } from "es-toolkit";
 import { describe, expect, test } from "vitest";
 
-import { findBuiltInVariant } from "#checker/options/variant-files.ts";
-import { loadVariantModuleObject } from "#checker/variants/loading/load.ts";
-import type { VariantModule } from "#checker/variants/types.ts";
+import { findBuiltInVariant } from "#checker/model-check/options/variant-files.ts";
+import { loadVariantModuleObject } from "#checker/model-check/modules/loading/load.ts";
+import type { VariantModule } from "#checker/model-check/modules/types.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import type { SearchConfigOverrides } from "#model/cluster/config.ts";
 import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";

@@ -2,8 +2,8 @@
 
 import { expect } from "vitest";
 
-import { buildRollout } from "#checker/options/build-rollout.ts";
-import { buildModel, resolveVariant } from "#checker/options/setup.ts";
+import { buildRollout } from "#checker/model-check/options/build-rollout.ts";
+import { buildModel, resolveVariant } from "#checker/model-check/options/setup.ts";
 import type { UpgradeRule } from "#model/cluster/variants/upgrades.ts";
 import { findCase } from "#test/support/corpus.ts";
 import { checkSetup } from "#test/support/plan.ts";

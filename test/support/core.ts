@@ -13,9 +13,9 @@ import { describeReason } from "#checker/core/findings/reasons.ts";
 import type { UserProperty } from "#checker/core/properties/user-code/user-property.ts";
 import { listAllInvariants } from "#checker/core/variant-steps/loaded-module.ts";
 import { toVariant, type ModelConfig } from "#checker/library/arguments.ts";
-import { findProperties, parseUserProperty } from "#checker/options/property-files.ts";
-import { buildModel } from "#checker/options/setup.ts";
-import { ensureVariantModuleLoaded } from "#checker/variants/loading/load.ts";
+import { findProperties, parseUserProperty } from "#checker/model-check/options/property-files.ts";
+import { buildModel } from "#checker/model-check/options/setup.ts";
+import { ensureVariantModuleLoaded } from "#checker/model-check/modules/loading/load.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { Trace } from "#traces/format/documents.ts";
 

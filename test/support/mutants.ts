@@ -5,7 +5,7 @@
 
 import { expect } from "vitest";
 
-import { findMutantModule, mutantVariants } from "#checker/variants/mutants.ts";
+import { findMutantModule, mutantVariants } from "#checker/model-check/modules/mutants.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import { stepNodeUnfrozen } from "#model/raft/step.ts";
 

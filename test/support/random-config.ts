@@ -7,8 +7,8 @@ import * as fc from "fast-check";
 import type { TestContext } from "vitest";
 
 import { toVariant, type ModelConfig } from "#checker/library/arguments.ts";
-import { resolveModelOptions } from "#checker/options/setup.ts";
-import { mutantVariants } from "#checker/variants/mutants.ts";
+import { resolveModelOptions } from "#checker/model-check/options/setup.ts";
+import { mutantVariants } from "#checker/model-check/modules/mutants.ts";
 import { overrideSearchConfig, type SearchConfigOverrides } from "#model/cluster/config.ts";
 import { zeroFaultBudgets, type BudgetName } from "#model/cluster/scenarios/budgets.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";

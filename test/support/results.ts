@@ -1,8 +1,8 @@
 /** Builds the tasks and results of a check, without any search. */
 
-import { policies } from "#checker/check/policy.ts";
-import type { Result, SearchName, SearchKind } from "#checker/check/result.ts";
-import type { Task } from "#checker/check/task.ts";
+import { policies } from "#checker/model-check/check/policy.ts";
+import type { Result, SearchName, SearchKind } from "#checker/model-check/check/result.ts";
+import type { Task } from "#checker/model-check/check/task.ts";
 import { buildFixtureSetup } from "./builders.ts";
 
 /** A kind of scope, or a scenario that is shown aside. */

@@ -1,9 +1,9 @@
 /** Builds tasks for the random searches and the proof on any network, whatever sizes the suite gives them. */
 
-import { findProperties } from "#checker/options/property-files.ts";
-import { buildModel } from "#checker/options/setup.ts";
+import { findProperties } from "#checker/model-check/options/property-files.ts";
+import { buildModel } from "#checker/model-check/options/setup.ts";
 import { withoutStateSpaceReductions } from "#checker/core/exhaustive/reductions.ts";
-import type { AnyNetworkScope, SampleScope } from "#checker/methods/scopes.ts";
+import type { AnyNetworkScope, SampleScope } from "#checker/model-check/methods/scopes.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import { testSeed } from "./seeded.ts";
 

@@ -8,9 +8,9 @@ import { join } from "node:path";
 
 import type { Page } from "playwright-core";
 
-import { resolveVariant } from "#checker/options/setup.ts";
-import { listStarts } from "#checker/playground/starts.ts";
-import { renderTracePage } from "#checker/playground/page.ts";
+import { resolveVariant } from "#checker/model-check/options/setup.ts";
+import { listStarts } from "#checker/model-check/playground/starts.ts";
+import { renderTracePage } from "#checker/model-check/playground/page.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
 import { closeBrowser, openHtmlInBrowser } from "#test/integration/viewer/browser.ts";
 import { generateFiles, generateIncidentCaseStudyFiles } from "#test/traces/render/report.ts";

@@ -1,8 +1,8 @@
 /** Reads the flags that `test` shares with the replay of its runs. */
 
-import type { AdapterOptions } from "#checker/adapters/protocol/pool.ts";
-import { propertyNames, type PropertyName } from "#checker/adapters/run/properties.ts";
-import { maxCallMs } from "#checker/check/executors/endless-calls.ts";
+import type { AdapterOptions } from "#checker/real-code/protocol/pool.ts";
+import { propertyNames, type PropertyName } from "#checker/real-code/run/properties.ts";
+import { maxCallMs } from "#checker/model-check/check/executors/endless-calls.ts";
 import { createProgressReporter } from "#checker/cli/output/status-line.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import { suggestSimilarNames } from "#traces/util/suggest.ts";

@@ -5,29 +5,33 @@ import { dirname, join } from "node:path";
 
 import { attemptAsync } from "es-toolkit";
 
-import { defaultMaxSeconds, startLimits } from "#checker/check/executors/default-limits.ts";
-import { ThreadPool } from "#checker/check/executors/threads.ts";
-import { serializeTrace } from "#checker/check/report/files.ts";
+import { defaultMaxSeconds, startLimits } from "#checker/core/default-limits.ts";
+import { ThreadPool } from "#checker/model-check/check/executors/threads.ts";
+import { serializeTrace } from "#checker/model-check/check/report/files.ts";
 import { formatExplanation, formatModelResults } from "#checker/cli/output/incident-screen.ts";
 import { formatPath } from "#checker/cli/output/layout.ts";
 import { createProgressReporter } from "#checker/cli/output/status-line.ts";
 import { runInterruptibly } from "#checker/cli/interrupt.ts";
 import type { Limits } from "#checker/core/explore/limits.ts";
-import type { AnalysisOptions } from "#checker/incident/explain/analysis.ts";
-import { compareRemedies, explainIncident, judgeIncident } from "#checker/incident/incident.ts";
+import type { AnalysisOptions } from "#checker/analysis/incident/explain/analysis.ts";
+import {
+  compareRemedies,
+  explainIncident,
+  judgeIncident,
+} from "#checker/analysis/incident/incident.ts";
 import {
   fileNames,
   isReportFileName,
   listTraces,
   traceNames,
-} from "#checker/incident/report/traces.ts";
-import type { Incident } from "#checker/incident/types.ts";
+} from "#checker/analysis/incident/report/traces.ts";
+import type { Incident } from "#checker/analysis/incident/types.ts";
 import { exitCodes } from "#checker/cli/exit-codes.ts";
 import { serializeQuorateDocument } from "#traces/format/write.ts";
-import type { LogHistory } from "#checker/incident/logs/history/history.ts";
+import type { LogHistory } from "#checker/analysis/logs/history/history.ts";
 import type { LogSource } from "#traces/files/sources.ts";
-import { parseMemberAlias } from "#checker/incident/logs/parse/member-names.ts";
-import { readLogs } from "#checker/incident/logs/parse/read-logs.ts";
+import { parseMemberAlias } from "#checker/analysis/logs/parse/member-names.ts";
+import { readLogs } from "#checker/analysis/logs/parse/read-logs.ts";
 import { classifyDestination } from "#traces/save/destination.ts";
 import { OutputFolder } from "#traces/save/output-folder.ts";
 import { saveFile } from "#traces/save/save-files.ts";
@@ -150,7 +154,7 @@ async function saveOneFile(
   { out, note }: Streams,
 ): Promise<string | null> {
   if (classifyDestination(path) === "html") {
-    const { renderReportPage } = await import("#checker/incident/report/files.tsx");
+    const { renderReportPage } = await import("#checker/analysis/incident/report/files.tsx");
     saveFile(path, await renderReportPage(incident, listTraces(incident), null));
     return formatPath("Report", path);
   }
@@ -176,8 +180,8 @@ function renderTrace(incident: Incident, directory: string): Map<string, string>
 /** Nothing is deleted, so this returns the files that could be mistaken for a part of the new report. */
 async function savePages(incident: Incident, folder: OutputFolder): Promise<string[]> {
   // The explanation should not have to wait until the pages' code is loaded.
-  const { renderReportFiles } = await import("#checker/incident/report/files.tsx");
-  const { renderTracePage } = await import("#checker/playground/page.ts");
+  const { renderReportFiles } = await import("#checker/analysis/incident/report/files.tsx");
+  const { renderTracePage } = await import("#checker/model-check/playground/page.ts");
 
   let files = new Map<string, string>();
   await folder.save(async (directory) => {

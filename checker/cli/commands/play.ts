@@ -4,7 +4,7 @@ import { join } from "node:path";
 
 import type { Command } from "commander";
 
-import { findModuleScript } from "#checker/variants/loading/registry.ts";
+import { findModuleScript } from "#checker/model-check/modules/loading/registry.ts";
 import { parseDestination } from "#traces/save/destination.ts";
 import { OutputFolder } from "#traces/save/output-folder.ts";
 import { saveFile } from "#traces/save/save-files.ts";
@@ -28,8 +28,9 @@ export function addPlayCommand(program: Command, { out }: CommandContext): void 
       const { out: path = join("traces-out", "play"), ...model } = flags;
       const kind = parseDestination(path, ["html"]);
       const folder = new OutputFolder(path, { isDefault: flags.out === undefined });
-      const { listIncidentStarts, listStarts } = await import("#checker/playground/starts.ts");
-      const { renderTracePage } = await import("#checker/playground/page.ts");
+      const { listIncidentStarts, listStarts } =
+        await import("#checker/model-check/playground/starts.ts");
+      const { renderTracePage } = await import("#checker/model-check/playground/page.ts");
 
       const starts =
         name === undefined ? listIncidentStarts(model) : listStarts(loadNamedVariant(name), model);

@@ -11,11 +11,11 @@ import { basename, join } from "node:path";
 import { Option } from "commander";
 import { attempt } from "es-toolkit";
 
-import { loadWithTimeout } from "#checker/check/executors/endless-calls.ts";
-import { resolveVariant } from "#checker/options/setup.ts";
-import { loadUserProperties } from "#checker/options/property-files.ts";
-import { readTextFile } from "#checker/options/user-files.ts";
-import { findBuiltInVariant } from "#checker/options/variant-files.ts";
+import { loadWithTimeout } from "#checker/model-check/check/executors/endless-calls.ts";
+import { resolveVariant } from "#checker/model-check/options/setup.ts";
+import { loadUserProperties } from "#checker/model-check/options/property-files.ts";
+import { readTextFile } from "#checker/core/user-files.ts";
+import { findBuiltInVariant } from "#checker/model-check/options/variant-files.ts";
 import { assertTraceUsesVariantModule, usesModule } from "#checker/library/replay/verify.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { parseTraceDocument } from "#traces/format/read.ts";

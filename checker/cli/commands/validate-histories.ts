@@ -4,9 +4,9 @@ import { basename, join } from "node:path";
 
 import { compact, uniq } from "es-toolkit";
 
-import type { Answer } from "#checker/answer/decide.ts";
+import type { Answer } from "#checker/verdict/decide.ts";
 import type { LogValidationReport } from "#traces/format/validation-report.ts";
-import type { LinearizabilityResult } from "#checker/jepsen/schema.ts";
+import type { LinearizabilityResult } from "#checker/analysis/jepsen/schema.ts";
 import {
   hashForFileName,
   sanitizeFileName,
@@ -18,8 +18,11 @@ import {
   isSkippedFile,
   readClientHistory,
   type ClassifiedFile,
-} from "#checker/jepsen/client-files.ts";
-import type { ClientHistory, HistoryReadingOptions } from "#checker/jepsen/client-history.ts";
+} from "#checker/analysis/jepsen/client-files.ts";
+import type {
+  ClientHistory,
+  HistoryReadingOptions,
+} from "#checker/analysis/jepsen/client-history.ts";
 import {
   abbreviate,
   describeViolation,
@@ -29,16 +32,15 @@ import {
   involvedColumns,
   listHistoryNotes,
   maxShownViolations,
-} from "#checker/jepsen/render/linearizability.ts";
+} from "#checker/analysis/jepsen/render/linearizability.ts";
 import { formatCountWithNoun, formatList, wrapText } from "#traces/util/format.ts";
 import { hideLocalPaths } from "#traces/util/files.ts";
-import { startLimits } from "#checker/check/executors/default-limits.ts";
-import { checkLinearizability } from "#checker/jepsen/linearizability.ts";
-import { HistoryTooLargeError } from "#checker/jepsen/memory-guard.ts";
+import { startLimits, type SearchLimitOptions } from "#checker/core/default-limits.ts";
+import { checkLinearizability } from "#checker/analysis/jepsen/linearizability.ts";
+import { HistoryTooLargeError } from "#checker/analysis/jepsen/memory-guard.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { formatTerminalTable } from "#checker/cli/output/table.ts";
 import { formatReportNote } from "#checker/cli/output/validation-report.ts";
-import type { SearchLimitOptions } from "#checker/options/schema.ts";
 
 interface HistoryOptions extends HistoryReadingOptions, SearchLimitOptions {
   readonly format: "text" | "json";
@@ -168,7 +170,8 @@ async function saveTimeline(
   result: LinearizabilityResult,
   out: string,
 ): Promise<string> {
-  const { renderClientHistoryPage } = await import("#checker/jepsen/render/client-history.tsx");
+  const { renderClientHistoryPage } =
+    await import("#checker/analysis/jepsen/render/client-history.tsx");
   const name = `${sanitizeFileName(basename(history.file))}.${hashForFileName(history)}.html`;
   const shared = hideLocalPaths(result, [history.file]);
   const page = await renderClientHistoryPage({ ...history, file: shared.file }, shared);

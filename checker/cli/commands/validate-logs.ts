@@ -1,16 +1,16 @@
 /** `quorate validate` on files that may be logs of etcd: checks their invariants, and any histories among them. */
 
 import { formatValidationReport } from "#checker/cli/output/validation-report.ts";
-import { isUnreadByInvariants } from "#checker/incident/invariants/unread-lines.ts";
-import { canBeValidated, validateLogs } from "#checker/incident/invariants/validate.ts";
-import type { ClassifiedFile } from "#checker/jepsen/client-files.ts";
-import { combineAnswers, type Answer } from "#checker/answer/decide.ts";
+import { isUnreadByInvariants } from "#checker/analysis/incident/invariants/unread-lines.ts";
+import { canBeValidated, validateLogs } from "#checker/analysis/incident/invariants/validate.ts";
+import type { ClassifiedFile } from "#checker/analysis/jepsen/client-files.ts";
+import { combineAnswers, type Answer } from "#checker/verdict/decide.ts";
 import type { LogValidationReport } from "#traces/format/validation-report.ts";
 import { serializeQuorateDocument } from "#traces/format/write.ts";
-import type { LogHistory } from "#checker/incident/logs/history/history.ts";
-import { NoLogError } from "#checker/incident/logs/parse/errors.ts";
-import { parseMemberAlias } from "#checker/incident/logs/parse/member-names.ts";
-import { readLogs } from "#checker/incident/logs/parse/read-logs.ts";
+import type { LogHistory } from "#checker/analysis/logs/history/history.ts";
+import { NoLogError } from "#checker/analysis/logs/parse/errors.ts";
+import { parseMemberAlias } from "#checker/analysis/logs/parse/member-names.ts";
+import { readLogs } from "#checker/analysis/logs/parse/read-logs.ts";
 import { hideLocalPaths } from "#traces/util/files.ts";
 import { unwrapOrThrowUsageError, UsageError } from "#traces/util/usage-error.ts";
 import { runReplayCommand } from "./replay.ts";

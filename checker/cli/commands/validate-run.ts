@@ -10,7 +10,7 @@
 import { setFlagsFromString } from "node:v8";
 
 import { exitCodes } from "#checker/cli/exit-codes.ts";
-import { classifyFiles, type ClassifiedFile } from "#checker/jepsen/client-files.ts";
+import { classifyFiles, type ClassifiedFile } from "#checker/analysis/jepsen/client-files.ts";
 import { startTimeout } from "#traces/util/timeout.ts";
 import { validateClientHistories } from "./validate-histories.ts";
 import type { ValidateLogsCommandOptions } from "./validate-logs.ts";

@@ -5,8 +5,8 @@
 
 import { Option, type Command } from "commander";
 
-import { defaultMaxSeconds } from "#checker/check/executors/default-limits.ts";
-import { dataTypeNames } from "#checker/jepsen/data-type-names.ts";
+import { defaultMaxSeconds } from "#checker/core/default-limits.ts";
+import { dataTypeNames } from "#checker/analysis/jepsen/data-type-names.ts";
 import { parseDestination } from "#traces/save/destination.ts";
 import {
   addLogOptions,

@@ -2,13 +2,13 @@
 
 import type { Command } from "commander";
 
-import { loadWithTimeout } from "#checker/check/executors/endless-calls.ts";
-import { connectToRedis } from "#checker/check/executors/queue-connection.ts";
-import { serveQueue } from "#checker/check/executors/queue-worker.ts";
+import { loadWithTimeout } from "#checker/model-check/check/executors/endless-calls.ts";
+import { connectToRedis } from "#checker/model-check/check/executors/queue-connection.ts";
+import { serveQueue } from "#checker/model-check/check/executors/queue-worker.ts";
 import { runInterruptibly } from "#checker/cli/interrupt.ts";
-import { resolveVariant } from "#checker/options/setup.ts";
-import { isModulePath } from "#checker/variants/loading/compile.ts";
-import { hasUserModule } from "#checker/variants/mutants.ts";
+import { resolveVariant } from "#checker/model-check/options/setup.ts";
+import { isModulePath } from "#checker/model-check/modules/loading/compile.ts";
+import { hasUserModule } from "#checker/model-check/modules/mutants.ts";
 import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import {

@@ -4,10 +4,10 @@ import { stripVTControlCharacters } from "node:util";
 
 import { sum } from "es-toolkit";
 
-import type { Plan } from "#checker/check/plan.ts";
-import type { Question } from "#checker/check/question.ts";
-import type { Row } from "#checker/check/result.ts";
-import type { Task } from "#checker/check/task.ts";
+import type { Plan } from "#checker/model-check/check/plan.ts";
+import type { Question } from "#checker/model-check/check/question.ts";
+import type { Row } from "#checker/model-check/check/result.ts";
+import type { Task } from "#checker/model-check/check/task.ts";
 import type { ProgressReporter } from "#checker/core/explore/progress-reporter.ts";
 import { formatFinishedParts } from "./check-screen.ts";
 

@@ -9,7 +9,7 @@
  *     Report   traces-out/etcd-3.1.4/index.html
  */
 
-import type { Answer } from "#checker/answer/decide.ts";
+import type { Answer } from "#checker/verdict/decide.ts";
 import { endSentence, wrapText } from "#traces/util/format.ts";
 import { highlightAnswer, terminalColors } from "./terminal.ts";
 

@@ -1,7 +1,7 @@
 /** The screen of `quorate replay` with an adapter. Of several saved runs, only the first that fails gets its table. */
 
-import type { SavedRun } from "#checker/adapters/failures/saved-run.ts";
-import type { ReplayedRun, ReplayReport } from "#checker/adapters/report/schema.ts";
+import type { SavedRun } from "#checker/real-code/failures/saved-run.ts";
+import type { ReplayedRun, ReplayReport } from "#checker/real-code/report/schema.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
 import { formatList } from "#traces/util/format.ts";
 import { formatPath, formatSections, formatVerdict, joinParagraphs } from "./layout.ts";

@@ -3,7 +3,7 @@
 import { sum } from "es-toolkit";
 
 import { terminalColors } from "./terminal.ts";
-import type { Verdict } from "#checker/answer/result.ts";
+import type { Verdict } from "#checker/verdict/result.ts";
 
 /** A text, and the verdict whose color it has on a terminal. */
 export interface VerdictCell {

@@ -2,17 +2,17 @@
 
 import { pick } from "es-toolkit";
 
-import type { SavedRun } from "#checker/adapters/failures/saved-run.ts";
-import { excerptLines } from "#checker/adapters/protocol/last-words.ts";
-import { formatRunTable } from "#checker/adapters/report/run-table.ts";
-import type { ReportedFailure, TestReport } from "#checker/adapters/report/schema.ts";
+import type { SavedRun } from "#checker/real-code/failures/saved-run.ts";
+import { excerptLines } from "#checker/real-code/protocol/last-words.ts";
+import { formatRunTable } from "#checker/real-code/report/run-table.ts";
+import type { ReportedFailure, TestReport } from "#checker/real-code/report/schema.ts";
 import {
   describeFailure,
   describeSearch,
   formatReplayCommand,
   listCoverage,
   stateTestHeadline,
-} from "#checker/adapters/report/wording.ts";
+} from "#checker/real-code/report/wording.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
 import { formatWithThousandsSeparators, wrapText } from "#traces/util/format.ts";
 import { formatPath, formatSections, formatVerdict, joinParagraphs } from "./layout.ts";

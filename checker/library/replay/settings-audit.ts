@@ -9,7 +9,7 @@
 import { findKey, mapValues, takeWhile } from "es-toolkit";
 
 import { eventuallyCommitted } from "#checker/core/properties/progress-properties.ts";
-import { isRepeatable } from "#checker/methods/repetition.ts";
+import { isRepeatable } from "#checker/model-check/methods/repetition.ts";
 import { getMaxMessageDelayTicks, type NetworkModel } from "#model/cluster/config.ts";
 import {
   budgetDefinitions,

@@ -3,9 +3,9 @@
 import { compact } from "es-toolkit";
 
 import { findProperty } from "#checker/core/properties/properties.ts";
-import { findBuiltInVariant } from "#checker/options/variant-files.ts";
-import { joinRules } from "#checker/variants/loading/join-variants.ts";
-import { hasUserModule, mutantVariants } from "#checker/variants/mutants.ts";
+import { findBuiltInVariant } from "#checker/model-check/options/variant-files.ts";
+import { joinRules } from "#checker/model-check/modules/loading/join-variants.ts";
+import { hasUserModule, mutantVariants } from "#checker/model-check/modules/mutants.ts";
 import { findReservedScenario } from "#model/cluster/scenarios/catalog.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { findClosestVariant } from "#traces/render/configuration.ts";

@@ -91,7 +91,7 @@ export interface Scenario {
   readonly snapshotIndexes?: readonly LogIndex[];
   /**
    * Whether a member in `targets` is spared from faults while it is connected, and either leads or is a
-   * candidate. Only the search for a follower's return uses it (checker/check/suite/faults/links.ts).
+   * candidate. Only the search for a follower's return uses it (checker/model-check/check/suite/faults/links.ts).
    */
   readonly sparesLeaders?: true;
   /** Only a rollout has this. It says when an old member may become new. */

@@ -1,7 +1,7 @@
 /**
  * What the model needs of a *rollout*: a cluster in which each member runs either an old or a new variant.
  *
- * A rollout is a module (see checker/variants/loading/join-variants.ts), which keeps a member's version in `node.own`.
+ * A rollout is a module (see checker/model-check/modules/loading/join-variants.ts), which keeps a member's version in `node.own`.
  * All members begin old. The model adds only the *upgrade*: a restart with `upgrades`, after which the member
  * is new. So every state of a new member is one that an old member has left to it.
  */

@@ -61,7 +61,7 @@ export interface OwnDeclarations<Input extends string = string> {
 }
 
 /**
- * Adapts a scenario's members to a module (see checker/variants/loading/module-start.ts). Both functions throw if
+ * Adapts a scenario's members to a module (see checker/model-check/modules/loading/module-start.ts). Both functions throw if
  * they cannot build a state that the module would have.
  */
 export interface ModuleStart {

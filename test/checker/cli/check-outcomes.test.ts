@@ -5,9 +5,9 @@ import { join } from "node:path";
 
 import { expect, test, vi } from "vitest";
 
-import * as files from "#checker/check/report/files.ts";
-import type { Result } from "#checker/check/result.ts";
-import { oneRound, panic, safe, undecided } from "#test/checker/check/report/rows.ts";
+import * as files from "#checker/model-check/check/report/files.ts";
+import type { Result } from "#checker/model-check/check/result.ts";
+import { oneRound, panic, safe, undecided } from "#test/checker/model-check/check/report/rows.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { runQuorate, runWithoutDefaults } from "./in-process.ts";
 import { answerWith, thrown } from "./made-up-results.ts";

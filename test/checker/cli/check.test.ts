@@ -7,7 +7,7 @@ import { Command } from "commander";
 import { expect, test } from "vitest";
 
 import { parseTrace } from "#checker/api.ts";
-import type { CheckReport } from "#checker/check/report/schema.ts";
+import type { CheckReport } from "#checker/model-check/check/report/schema.ts";
 import {
   addCheckFlags,
   readQuestions,

@@ -5,8 +5,8 @@ import { join } from "node:path";
 
 import { expect, test, type TestContext } from "vitest";
 
-import { resolveVariant } from "#checker/options/setup.ts";
-import { variantSuffixes } from "#checker/options/suffixes.ts";
+import { resolveVariant } from "#checker/model-check/options/setup.ts";
+import { variantSuffixes } from "#checker/model-check/options/suffixes.ts";
 import { assertTraceUsesVariantModule } from "#checker/library/replay/verify.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import type { VariantFile } from "#traces/format/input-files.ts";

@@ -5,7 +5,7 @@ import { join } from "node:path";
 
 import { expect, test, type TestContext } from "vitest";
 
-import { readExample } from "#test/checker/check/report/rows.ts";
+import { readExample } from "#test/checker/model-check/check/report/rows.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { skipOnWindows } from "#test/support/windows.ts";
 import { runQuorate, type CommandOutput } from "./in-process.ts";

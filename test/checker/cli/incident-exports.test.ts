@@ -7,13 +7,13 @@ import { gunzipSync } from "node:zlib";
 import { expect, type TestContext } from "vitest";
 
 import { parseTrace } from "#checker/api.ts";
-import { indexSteps } from "#checker/incident/explain/match.ts";
+import { indexSteps } from "#checker/analysis/incident/explain/match.ts";
 import { slowTest } from "#test/support/suite.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import type { RecordedLogFile } from "#test/tools/incidents/recording.ts";
 import { parseReport, runIncident } from "./incident-logs.support.ts";
 
-const directory = "test/checker/incident/reproduction/rejoins/prevote-leader-partitioned";
+const directory = "test/checker/analysis/incident/reproduction/rejoins/prevote-leader-partitioned";
 
 /** Returns all that the report says, and what its page quotes, without the numbers of the lines. */
 async function explain(context: TestContext, logs: readonly RecordedLogFile[]) {

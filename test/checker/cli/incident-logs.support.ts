@@ -8,7 +8,7 @@ import { parseDocument } from "#traces/format/read.ts";
 import type { RecordedLogFile } from "#test/tools/incidents/recording.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { runQuorate } from "./in-process.ts";
-import { incidentReportSchema } from "#checker/incident/schema.ts";
+import { incidentReportSchema } from "#checker/analysis/incident/schema.ts";
 
 export function runIncident(
   context: TestContext,

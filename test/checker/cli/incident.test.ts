@@ -10,8 +10,8 @@ import { unwrapOrThrowUsageError } from "#traces/util/usage-error.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { parseTraceDocument } from "#traces/format/read.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
-import { readLogHistoryOrThrow } from "#test/checker/incident/helpers.ts";
-import { assertTraceMatchesLogs } from "#test/checker/incident/reproduction/matching.ts";
+import { readLogHistoryOrThrow } from "#test/checker/analysis/incident/helpers.ts";
+import { assertTraceMatchesLogs } from "#test/checker/analysis/incident/reproduction/matching.ts";
 import { examples, exampleFiles } from "./incident.support.ts";
 
 const readExample = (file: string): Trace =>

@@ -6,9 +6,13 @@ import { expect, test, vi } from "vitest";
 import { formatExplanation, formatModelResults } from "#checker/cli/output/incident-screen.ts";
 import { terminalColors } from "#checker/cli/output/terminal.ts";
 import { formatReportNote, formatValidationReport } from "#checker/cli/output/validation-report.ts";
-import type { IncidentReport, OutageSummary, RemedyTable } from "#checker/incident/schema.ts";
-import { upgradeGuideUrl } from "#checker/incident/wording/advice.ts";
-import { recoveryGuideLink } from "#checker/incident/wording/unexplained.ts";
+import type {
+  IncidentReport,
+  OutageSummary,
+  RemedyTable,
+} from "#checker/analysis/incident/schema.ts";
+import { upgradeGuideUrl } from "#checker/analysis/incident/wording/advice.ts";
+import { recoveryGuideLink } from "#checker/analysis/incident/wording/unexplained.ts";
 import type { LogValidationReport } from "#traces/format/validation-report.ts";
 
 const say = (text: string, ...lines: number[]) => ({

@@ -2,10 +2,10 @@
 
 import { vi } from "vitest";
 
-import { afterError } from "#checker/answer/decide-verdict.ts";
-import type { Result } from "#checker/check/result.ts";
-import * as runPlan from "#checker/check/run-plan.ts";
-import { notRun } from "#test/checker/check/report/rows.ts";
+import { afterError } from "#checker/verdict/decide-verdict.ts";
+import type { Result } from "#checker/model-check/check/result.ts";
+import * as runPlan from "#checker/model-check/check/run-plan.ts";
+import { notRun } from "#test/checker/model-check/check/report/rows.ts";
 
 export const thrown = notRun("LogMatching", afterError("the module threw"));
 

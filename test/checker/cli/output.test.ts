@@ -15,7 +15,7 @@ import {
 import { minimalFiles } from "#checker/cli/output/minimal-files.ts";
 import { formatSplitTable, formatTerminalTable } from "#checker/cli/output/table.ts";
 import { highlightAnswer, terminalColors } from "#checker/cli/output/terminal.ts";
-import { buildModel } from "#checker/options/setup.ts";
+import { buildModel } from "#checker/model-check/options/setup.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { escapeControlCharacters } from "#traces/util/escape.ts";
 

@@ -3,7 +3,7 @@
 import { expect, test, vi } from "vitest";
 
 import { reportDifferences } from "#checker/cli/output/replay-differences.ts";
-import { readExample } from "#test/checker/check/report/rows.ts";
+import { readExample } from "#test/checker/model-check/check/report/rows.ts";
 import { specify } from "#test/support/specify.ts";
 import type { Trace, TraceStep } from "#traces/format/documents.ts";
 import type { TraceMemberState, TraceMessage } from "#traces/format/model-schema.ts";

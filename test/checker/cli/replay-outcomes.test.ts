@@ -6,8 +6,8 @@ import { join } from "node:path";
 import { memoize } from "es-toolkit";
 import { expect, test, vi } from "vitest";
 
-import { afterLimit } from "#checker/answer/decide-verdict.ts";
-import type { Result } from "#checker/check/result.ts";
+import { afterLimit } from "#checker/verdict/decide-verdict.ts";
+import type { Result } from "#checker/model-check/check/result.ts";
 import * as traceInput from "#checker/cli/commands/trace-input.ts";
 import {
   formatReplayAnswer,
@@ -26,7 +26,7 @@ import {
   safe,
   stable,
   undecided,
-} from "#test/checker/check/report/rows.ts";
+} from "#test/checker/model-check/check/report/rows.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { runWithoutDefaults } from "./in-process.ts";

@@ -5,8 +5,8 @@ import { dirname, join } from "node:path";
 
 import { expect, test, type TestContext } from "vitest";
 
-import { readExample } from "#test/checker/check/report/rows.ts";
-import { resolveVariant } from "#checker/options/setup.ts";
+import { readExample } from "#test/checker/model-check/check/report/rows.ts";
+import { resolveVariant } from "#checker/model-check/options/setup.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { skipOnWindows } from "#test/support/windows.ts";
 import { runQuorate } from "./in-process.ts";

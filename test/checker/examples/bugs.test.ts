@@ -6,9 +6,9 @@ import { join } from "node:path";
 import { uniqBy } from "es-toolkit";
 import { expect, test } from "vitest";
 
-import type { CheckReport } from "#checker/check/report/schema.ts";
+import type { CheckReport } from "#checker/model-check/check/report/schema.ts";
 import { refuteUnsafeStart } from "#checker/core/exhaustive/invariants/unsafe-start.ts";
-import { buildModel } from "#checker/options/setup.ts";
+import { buildModel } from "#checker/model-check/options/setup.ts";
 import { extendedTest, slowTest } from "#test/support/suite.ts";
 import { runQuorate } from "#test/checker/cli/in-process.ts";
 import { bugsDirectory, knownBugs } from "./known-bugs.ts";

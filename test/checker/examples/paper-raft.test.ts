@@ -4,7 +4,7 @@ import { join } from "node:path";
 
 import { expect } from "vitest";
 
-import { checkPart, edit } from "#test/checker/variants/designs.support.ts";
+import { checkPart, edit } from "#test/checker/model-check/modules/designs.support.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
 import { extendedTest, slowTest } from "#test/support/suite.ts";
 

@@ -7,10 +7,10 @@ import { memoize } from "es-toolkit";
 import type { Page } from "playwright-core";
 import { afterAll, describe, expect, test } from "vitest";
 
-import { renderTracePage } from "#checker/playground/page.ts";
-import { listStarts } from "#checker/playground/starts.ts";
-import { resolveVariant } from "#checker/options/setup.ts";
-import { readExample } from "#test/checker/check/report/rows.ts";
+import { renderTracePage } from "#checker/model-check/playground/page.ts";
+import { listStarts } from "#checker/model-check/playground/starts.ts";
+import { resolveVariant } from "#checker/model-check/options/setup.ts";
+import { readExample } from "#test/checker/model-check/check/report/rows.ts";
 import { runQuorate } from "#test/checker/cli/in-process.ts";
 import { extendedTest } from "#test/support/suite.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";

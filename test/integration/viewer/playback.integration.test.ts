@@ -3,8 +3,8 @@
 import type { Page } from "playwright-core";
 import { afterEach, expect } from "vitest";
 
-import { renderTracePage } from "#checker/playground/page.ts";
-import { figure8Trace, incidentTrace } from "#test/checker/playground/traces.ts";
+import { renderTracePage } from "#checker/model-check/playground/page.ts";
+import { figure8Trace, incidentTrace } from "#test/checker/model-check/playground/traces.ts";
 import { extendedTest } from "#test/support/suite.ts";
 import { assertInView, withPage } from "./assertions.ts";
 import {

@@ -2,10 +2,10 @@
 
 import { afterAll, expect, test } from "vitest";
 
-import type { SavedRun } from "#checker/adapters/failures/saved-run.ts";
-import { renderTestPage } from "#checker/adapters/report/page.tsx";
-import { elect, ScriptedRun, scriptFullWindow } from "#test/checker/adapters/scripted-run.ts";
-import { searchToy } from "#test/checker/adapters/toy.ts";
+import type { SavedRun } from "#checker/real-code/failures/saved-run.ts";
+import { renderTestPage } from "#checker/real-code/report/page.tsx";
+import { elect, ScriptedRun, scriptFullWindow } from "#test/checker/real-code/scripted-run.ts";
+import { searchToy } from "#test/checker/real-code/toy.ts";
 import { assertAccessible, assertInView, withPage } from "./assertions.ts";
 import { closeBrowser, pressKeys, waitForText } from "./browser.ts";
 

@@ -6,7 +6,7 @@ import { afterAll, expect, test } from "vitest";
 import type { UserProperty } from "#checker/api.ts";
 import { extendedTest } from "#test/support/suite.ts";
 import type { Trace } from "#traces/format/documents.ts";
-import { renderTracePage } from "#checker/playground/page.ts";
+import { renderTracePage } from "#checker/model-check/playground/page.ts";
 import { findViolation } from "#test/traces/render/counterexamples.ts";
 import { assertAccessible, withPage } from "./assertions.ts";
 import { closeBrowser } from "./browser.ts";

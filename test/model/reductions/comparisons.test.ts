@@ -6,8 +6,8 @@
 import { describe, expect, test, type TestContext } from "vitest";
 
 import { findInvariant, safetyProperties } from "#checker/core/properties/properties.ts";
-import { resolveModelOptions } from "#checker/options/setup.ts";
-import { mutantVariants } from "#checker/variants/mutants.ts";
+import { resolveModelOptions } from "#checker/model-check/options/setup.ts";
+import { mutantVariants } from "#checker/model-check/modules/mutants.ts";
 import type { SearchConfigOverrides } from "#model/cluster/config.ts";
 import { zeroFaultBudgets } from "#model/cluster/scenarios/budgets.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";

@@ -10,18 +10,18 @@ import { join } from "node:path";
 
 import { once, sumBy, uniq } from "es-toolkit";
 
-import type { TestReport } from "#checker/adapters/report/schema.ts";
-import type { Run } from "#checker/adapters/run/run.ts";
-import type { Ingredient } from "#checker/adapters/search/permission.ts";
+import type { TestReport } from "#checker/real-code/report/schema.ts";
+import type { Run } from "#checker/real-code/run/run.ts";
+import type { Ingredient } from "#checker/real-code/random/permission.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
-import { textbookCommand } from "#test/checker/adapters/toy.ts";
+import { textbookCommand } from "#test/checker/real-code/toy.ts";
 import { bundledCliCommand } from "#test/support/processes.ts";
-import { buildEtcdAdapter, buildPlantedAdapter, knownFolder } from "#test/tools/adapters/build.ts";
-import { neededBy } from "#test/tools/adapters/needed-by.ts";
-import { openraftBugs } from "#test/tools/adapters/openraft-bugs.ts";
-import { buildOpenraftAdapter } from "#test/tools/adapters/openraft.ts";
-import { plantedBugs } from "#test/tools/adapters/planted-bugs.ts";
-import { modelCommand, searchCommand } from "#test/tools/adapters/search.ts";
+import { buildEtcdAdapter, buildPlantedAdapter, knownFolder } from "#test/tools/real-code/build.ts";
+import { neededBy } from "#test/tools/real-code/needed-by.ts";
+import { openraftBugs } from "#test/tools/real-code/openraft-bugs.ts";
+import { buildOpenraftAdapter } from "#test/tools/real-code/openraft.ts";
+import { plantedBugs } from "#test/tools/real-code/planted-bugs.ts";
+import { modelCommand, searchCommand } from "#test/tools/real-code/search.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { listBrokenVariants } from "./detection.ts";
 import { startTable } from "./table.ts";

@@ -1,6 +1,6 @@
 /**
  * Measures which search of the suite finds each known bug, and at what cost. The order of
- * checker/check/suite/suite.ts rests on these numbers. A line is printed as soon as a module is done:
+ * checker/model-check/check/suite/suite.ts rests on these numbers. A line is printed as soon as a module is done:
  *
  *     | fail/unsafe/early-commit.mjs | 41 | fail | random-faults/3 | quick | 1204 | 0.2 | 0.2 | LogMatching |
  *
@@ -12,18 +12,18 @@ import { join } from "node:path";
 
 import { groupBy, isEqual, omit, Mutex, sortBy, sumBy } from "es-toolkit";
 
-import { isViolation } from "#checker/answer/result.ts";
-import { decideAnswer, findCulprit } from "#checker/check/culprits.ts";
-import { afterEnd } from "#checker/answer/decide-verdict.ts";
-import { ThreadPool } from "#checker/check/executors/threads.ts";
-import { planCheck } from "#checker/check/plan.ts";
-import { createQuestion } from "#checker/check/question.ts";
-import { sortResults, type Result } from "#checker/check/result.ts";
-import { runCheck } from "#checker/check/run-plan.ts";
-import { leaveOpen, type Executor, type Task } from "#checker/check/task.ts";
-import { resolveVariant } from "#checker/options/setup.ts";
-import { isModulePath } from "#checker/variants/loading/compile.ts";
-import { mutantVariants } from "#checker/variants/mutants.ts";
+import { isViolation } from "#checker/verdict/result.ts";
+import { decideAnswer, findCulprit } from "#checker/model-check/check/culprits.ts";
+import { afterEnd } from "#checker/verdict/decide-verdict.ts";
+import { ThreadPool } from "#checker/model-check/check/executors/threads.ts";
+import { planCheck } from "#checker/model-check/check/plan.ts";
+import { createQuestion } from "#checker/model-check/check/question.ts";
+import { sortResults, type Result } from "#checker/model-check/check/result.ts";
+import { runCheck } from "#checker/model-check/check/run-plan.ts";
+import { leaveOpen, type Executor, type Task } from "#checker/model-check/check/task.ts";
+import { resolveVariant } from "#checker/model-check/options/setup.ts";
+import { isModulePath } from "#checker/model-check/modules/loading/compile.ts";
+import { mutantVariants } from "#checker/model-check/modules/mutants.ts";
 import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
 import { UsageError } from "#traces/util/usage-error.ts";

@@ -15,7 +15,7 @@ import { createSeededRandom } from "#test/support/random-walks.ts";
 import {
   generateLinearizableHistory,
   type HistoryEvent,
-} from "#test/checker/jepsen/client-histories.ts";
+} from "#test/checker/analysis/jepsen/client-histories.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
 import { startTable } from "./table.ts";
 

@@ -7,7 +7,7 @@ import { spawnSync } from "node:child_process";
 
 import { median, sumBy, unzip } from "es-toolkit";
 
-import type { CheckReport } from "#checker/check/report/schema.ts";
+import type { CheckReport } from "#checker/model-check/check/report/schema.ts";
 import { exitCodes } from "#checker/cli/exit-codes.ts";
 import { startTable } from "./table.ts";
 import { formatUsage, readCpuSeconds, usageReporter } from "./usage.ts";

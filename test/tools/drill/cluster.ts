@@ -14,8 +14,8 @@ import { join, resolve } from "node:path";
 import { setTimeout as sleep } from "node:timers/promises";
 
 import type { ParsedRaftLine } from "#traces/format/raft-lines.ts";
-import { extractLogMessages } from "#checker/incident/logs/parse/extract-message.ts";
-import { parseLogLineMetadata } from "#checker/incident/logs/parse/origin.ts";
+import { extractLogMessages } from "#checker/analysis/logs/parse/extract-message.ts";
+import { parseLogLineMetadata } from "#checker/analysis/logs/parse/origin.ts";
 import {
   createSelfCleaningDirectory,
   spawnServerWithWatchdog,

@@ -4,16 +4,16 @@ import { join } from "node:path";
 
 import { countBy, mean, sumBy } from "es-toolkit";
 
-import { simulateRecovery } from "#test/checker/methods/simulation/simulate.support.ts";
+import { simulateRecovery } from "#test/checker/model-check/methods/simulation/simulate.support.ts";
 import { buildModelSetup } from "#test/support/model.ts";
-import { selectVariantForEtcdVersion } from "#checker/incident/logs/history/versions.ts";
+import { selectVariantForEtcdVersion } from "#checker/analysis/logs/history/versions.ts";
 import { memberNames, type EtcdServerSettings } from "./cluster.ts";
 import { runKsTest, type TickDistribution } from "./ks-test.ts";
 import type { RejoinBatch, RejoinRun } from "./rejoin.ts";
-import { readLogHistoryOrThrow } from "#test/checker/incident/helpers.ts";
-import { explainIncident } from "#checker/incident/incident.ts";
+import { readLogHistoryOrThrow } from "#test/checker/analysis/incident/helpers.ts";
+import { explainIncident } from "#checker/analysis/incident/incident.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
-import { validateLogs } from "#checker/incident/invariants/validate.ts";
+import { validateLogs } from "#checker/analysis/incident/invariants/validate.ts";
 
 interface Comparison {
   /** The number of runs that matched the model's scenario on a machine that was not overloaded. */

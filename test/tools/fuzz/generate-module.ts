@@ -2,7 +2,7 @@
 
 import { uniq } from "es-toolkit";
 
-import { rarely, sometimes, type Random } from "#checker/methods/random.ts";
+import { rarely, sometimes, type Random } from "#checker/core/random.ts";
 import type { Graph } from "#test/reference/graph.ts";
 import type { Cluster, Step } from "#test/reference/model.ts";
 

@@ -3,7 +3,7 @@
 import { difference, range } from "es-toolkit";
 
 import type { ModelOptions } from "#checker/api.ts";
-import { rarely, sometimes, usually, type Random } from "#checker/methods/random.ts";
+import { rarely, sometimes, usually, type Random } from "#checker/core/random.ts";
 
 interface Entry {
   readonly term: number;

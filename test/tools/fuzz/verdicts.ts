@@ -3,8 +3,8 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-import { Random, rarely, usually } from "#checker/methods/random.ts";
-import { resolveModelOptions } from "#checker/options/setup.ts";
+import { Random, rarely, usually } from "#checker/core/random.ts";
+import { resolveModelOptions } from "#checker/model-check/options/setup.ts";
 import {
   compare,
   listDisagreements,

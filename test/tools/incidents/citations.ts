@@ -5,7 +5,7 @@
 
 import { compact } from "es-toolkit";
 
-import type { IncidentReport } from "#checker/incident/schema.ts";
+import type { IncidentReport } from "#checker/analysis/incident/schema.ts";
 
 /** quorate's words for a claim, and etcd's words that show it. */
 const proofs: readonly [claim: RegExp, line: RegExp][] = [

@@ -55,7 +55,10 @@ export function prepareRecording(stored: StoredRecording): Recording {
 export const readStoredRecording = (directory: string): StoredRecording =>
   ({ name: basename(directory), ...readRecordingFiles(directory) }) as StoredRecording;
 
-const corpusFile = new URL("../../checker/incident/recordings/incidents.json.br", import.meta.url);
+const corpusFile = new URL(
+  "../../checker/analysis/incident/recordings/incidents.json.br",
+  import.meta.url,
+);
 
 const unpackCorpus = once(
   () => JSON.parse(String(brotliDecompressSync(readFileSync(corpusFile)))) as StoredRecording[],

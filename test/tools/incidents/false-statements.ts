@@ -5,7 +5,7 @@
 
 import { sum } from "es-toolkit";
 
-import type { IncidentReport, OutageSummary } from "#checker/incident/schema.ts";
+import type { IncidentReport, OutageSummary } from "#checker/analysis/incident/schema.ts";
 import {
   listMeasuredOutages,
   type IncidentGroundTruth,

@@ -8,7 +8,7 @@
 
 import { compact } from "es-toolkit";
 
-import type { IncidentReport, Statement } from "#checker/incident/schema.ts";
+import type { IncidentReport, Statement } from "#checker/analysis/incident/schema.ts";
 import type { IncidentGroundTruth, IncidentRecording, RecordedLogFile } from "./recording.ts";
 import type { ScheduledFault } from "./schedule.ts";
 import { splitIntoTimedLines } from "./timed-lines.ts";

@@ -6,10 +6,10 @@ import { gunzipSync } from "node:zlib";
 import * as fc from "fast-check";
 import { expect, test, type TestContext } from "vitest";
 
-import { verdicts } from "#checker/answer/result.ts";
+import { verdicts } from "#checker/verdict/result.ts";
 import { replay } from "#checker/api.ts";
-import { toReportedKind, type CheckReport } from "#checker/check/report/schema.ts";
-import { searchKinds } from "#checker/check/result.ts";
+import { toReportedKind, type CheckReport } from "#checker/model-check/check/report/schema.ts";
+import { searchKinds } from "#checker/model-check/check/result.ts";
 import type { RecoveryTimeEstimate } from "#checker/core/findings/recovery-estimate.ts";
 import { etcdVariants } from "#model/cluster/variants/variants.ts";
 import { createSeededFastCheckOptions } from "#test/support/seeded.ts";

@@ -16,11 +16,11 @@ import { compact, pick } from "es-toolkit";
 import { expect, test, type TestContext } from "vitest";
 
 import { parseTrace, replay, type ScenarioFile, type VariantFile } from "#checker/api.ts";
-import { buildModel, resolveVariant } from "#checker/options/setup.ts";
-import { cutBranch, openBranch } from "#checker/playground/branch.ts";
-import { followLink, linkParameter } from "#checker/playground/moves.ts";
-import { presentBranch } from "#checker/playground/record.ts";
-import { listIncidentStarts, listStarts } from "#checker/playground/starts.ts";
+import { buildModel, resolveVariant } from "#checker/model-check/options/setup.ts";
+import { cutBranch, openBranch } from "#checker/model-check/playground/branch.ts";
+import { followLink, linkParameter } from "#checker/model-check/playground/moves.ts";
+import { presentBranch } from "#checker/model-check/playground/record.ts";
+import { listIncidentStarts, listStarts } from "#checker/model-check/playground/starts.ts";
 import { slowTest } from "#test/support/suite.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import type { TraceStep } from "#traces/format/documents.ts";

@@ -10,7 +10,7 @@ import { format } from "prettier";
 import { expect, test } from "vitest";
 
 import { schemasByFormat, toPublishedSchema } from "./schemas.ts";
-import { protocolSchema } from "#checker/adapters/protocol/schema.ts";
+import { protocolSchema } from "#checker/real-code/protocol/schema.ts";
 import { serializeQuorateDocument } from "#traces/format/write.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
 import { listFields, type Schema } from "#test/support/schema-fields.ts";

@@ -5,13 +5,13 @@ import { isPlainObject, mapValues, omit } from "es-toolkit";
 import { definingTraceFields, traceSchema } from "#traces/format/documents.ts";
 import { parseDocument, parseTraceDocument, type DocumentSchema } from "#traces/format/read.ts";
 import type { Fallible } from "#traces/util/result.ts";
-import { checkReportSchema } from "#checker/check/report/schema.ts";
+import { checkReportSchema } from "#checker/model-check/check/report/schema.ts";
 import { variantFileSchema, scenarioFileSchema } from "#traces/format/input-files.ts";
 import { logValidationReportSchema } from "#traces/format/validation-report.ts";
-import { linearizabilityReportSchema } from "#checker/jepsen/schema.ts";
-import { savedRunSchema } from "#checker/adapters/failures/saved-run.ts";
-import { replayReportSchema, testReportSchema } from "#checker/adapters/report/schema.ts";
-import { incidentReportSchema } from "#checker/incident/schema.ts";
+import { linearizabilityReportSchema } from "#checker/analysis/jepsen/schema.ts";
+import { savedRunSchema } from "#checker/real-code/failures/saved-run.ts";
+import { replayReportSchema, testReportSchema } from "#checker/real-code/report/schema.ts";
+import { incidentReportSchema } from "#checker/analysis/incident/schema.ts";
 
 export const schemasByFormat: Record<string, DocumentSchema> = {
   "quorate-trace": traceSchema,

@@ -10,11 +10,11 @@ import { slowTest } from "#test/support/suite.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { formatCounterexample, withEvents } from "#traces/render/counterexample.ts";
 import { buildTraceTimeline } from "#traces/render/from-trace.ts";
-import { renderTracePage } from "#checker/playground/page.ts";
+import { renderTracePage } from "#checker/model-check/playground/page.ts";
 import { summarizeStepRanges } from "#traces/render/summarize.ts";
 import { formatLog, formatValue } from "#traces/render/values.ts";
 import { getTraceTimeline } from "#traces/render/trace-page.ts";
-import { incidentTrace } from "#test/checker/playground/traces.ts";
+import { incidentTrace } from "#test/checker/model-check/playground/traces.ts";
 import { findCounterexample } from "./traces.ts";
 
 const path = "traces/examples/livelock.trace.json";

@@ -2,7 +2,7 @@
 
 import type { UserProperty } from "#checker/api.ts";
 import type { Trace } from "#traces/format/documents.ts";
-import type { ModelOptions } from "#checker/options/schema.ts";
+import type { ModelOptions } from "#checker/model-check/options/schema.ts";
 import { check } from "#test/support/api.ts";
 import { findCase } from "#test/support/corpus.ts";
 

@@ -3,7 +3,7 @@
 import { expect } from "vitest";
 
 import { check, exportTrace, type UserProperty } from "#checker/api.ts";
-import { readExample } from "#test/checker/check/report/rows.ts";
+import { readExample } from "#test/checker/model-check/check/report/rows.ts";
 import { slowTest } from "#test/support/suite.ts";
 
 /** Returns a pattern for the types that a value can have. An empty sequence can have any elements. */

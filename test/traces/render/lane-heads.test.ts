@@ -6,7 +6,7 @@ import type { PartialMemberState } from "#traces/format/election-events.ts";
 import { buildTraceTimeline } from "#traces/render/from-trace.ts";
 import { findSides } from "#traces/render/partition.ts";
 import { readTimers } from "#traces/render/timers.ts";
-import { incidentTrace } from "#test/checker/playground/traces.ts";
+import { incidentTrace } from "#test/checker/model-check/playground/traces.ts";
 import type { Trace } from "#traces/format/documents.ts";
 
 /** Reads the timers of the follower mn-0 in a changed start of the incident. */

@@ -2,7 +2,7 @@ import { h } from "preact";
 import { render } from "preact-render-to-string";
 import { expect, test } from "vitest";
 
-import { incidentTrace } from "#test/checker/playground/traces.ts";
+import { incidentTrace } from "#test/checker/model-check/playground/traces.ts";
 import { buildTraceTimeline } from "#traces/render/from-trace.ts";
 import { LogTable } from "#traces/render/html/log-table.tsx";
 

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 
-import { renderTracePage } from "#checker/playground/page.ts";
+import { renderTracePage } from "#checker/model-check/playground/page.ts";
 import { toyLassoTrace } from "#test/traces/format/toy-traces.ts";
 
 /** Matches the source expressions that cannot refer to a remote location. */

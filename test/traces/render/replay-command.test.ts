@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import type { Trace } from "#traces/format/documents.ts";
 import { buildTraceTimeline } from "#traces/render/from-trace.ts";
 import { renderTraceSummary } from "#traces/render/trace-viewer.tsx";
-import { figure8Trace } from "#test/checker/playground/traces.ts";
+import { figure8Trace } from "#test/checker/model-check/playground/traces.ts";
 
 function readCommand(trace: Trace): string | undefined {
   const data = { kind: "trace", trace, violations: [], options: { jsonPath: "a.json" } } as const;

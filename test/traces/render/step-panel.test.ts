@@ -1,7 +1,7 @@
 import { expect, test } from "vitest";
 
-import { renderTracePage } from "#checker/playground/page.ts";
-import { incidentTrace } from "#test/checker/playground/traces.ts";
+import { renderTracePage } from "#checker/model-check/playground/page.ts";
+import { incidentTrace } from "#test/checker/model-check/playground/traces.ts";
 
 test('"All fields" has a field that the first member lacks', async () => {
   const trace = structuredClone(incidentTrace);

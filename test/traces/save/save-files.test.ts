@@ -8,7 +8,7 @@ import { describe, expect, test } from "vitest";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { serializeQuorateDocument } from "#traces/format/write.ts";
 import { classifyDestination, parseDestination } from "#traces/save/destination.ts";
-import { formatResultsAsJunit } from "#checker/answer/junit.ts";
+import { formatResultsAsJunit } from "#checker/verdict/junit.ts";
 import { OutputFolder } from "#traces/save/output-folder.ts";
 import { removeOwnFile, saveFile, saveFiles } from "#traces/save/save-files.ts";
 

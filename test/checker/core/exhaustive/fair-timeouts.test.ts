@@ -11,7 +11,7 @@ import { isSuspected } from "#checker/core/findings/finding.ts";
 import { eventuallyStableLeader } from "#checker/core/properties/progress-properties.ts";
 import { findProperty, type Property } from "#checker/core/properties/properties.ts";
 import { adaptUserProperty } from "#checker/core/properties/user-code/user-property.ts";
-import { loadVariantModuleObject } from "#checker/variants/loading/load.ts";
+import { loadVariantModuleObject } from "#checker/model-check/modules/loading/load.ts";
 import { clusterStateKey } from "#model/cluster/cluster.ts";
 import { overrideSearchConfig } from "#model/cluster/config.ts";
 import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";

@@ -5,7 +5,7 @@ import { expect, vi } from "vitest";
 import { invariantSearch } from "#checker/core/exhaustive/invariants/invariant-search.ts";
 import { leaveUndecided, isSuspected, isViolated } from "#checker/core/findings/finding.ts";
 import { replay } from "#checker/library/traces.ts";
-import { writeFile } from "#test/checker/variants/modules.support.ts";
+import { writeFile } from "#test/checker/model-check/modules/modules.support.ts";
 import { createScenario } from "#test/support/builders.ts";
 import { checkCore, explainFinding } from "#test/support/core.ts";
 import { findCase } from "#test/support/corpus.ts";

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 
-import { writeModule } from "#test/checker/variants/modules.support.ts";
+import { writeModule } from "#test/checker/model-check/modules/modules.support.ts";
 import { checkCore } from "#test/support/core.ts";
 import { findCase } from "#test/support/corpus.ts";
 import { slowTest } from "#test/support/suite.ts";

@@ -4,9 +4,9 @@ import { expect, test } from "vitest";
 
 import { viewLazily } from "#checker/core/properties/user-code/lazy-view.ts";
 import { toStrictMemberView } from "#checker/core/properties/user-code/views.ts";
-import { Random } from "#checker/methods/random.ts";
-import { walkRandomly } from "#checker/methods/sampling/walks.ts";
-import { resolveModelOptions } from "#checker/options/setup.ts";
+import { Random } from "#checker/core/random.ts";
+import { walkRandomly } from "#checker/model-check/methods/sampling/walks.ts";
+import { resolveModelOptions } from "#checker/model-check/options/setup.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import { startPath } from "#model/cluster/path.ts";
 import { getTestSeed } from "#test/support/seeded.ts";

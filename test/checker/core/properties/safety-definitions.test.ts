@@ -13,8 +13,11 @@ import {
   safetyProperties,
   type ClusterInvariant,
 } from "#checker/core/properties/invariants.ts";
-import { hideUnreadFields } from "#checker/methods/proofs/any-network/invariant-checks.ts";
-import { isViolatedByStep, unreadSharedState } from "#checker/methods/sampling/observed-steps.ts";
+import { hideUnreadFields } from "#checker/model-check/methods/proofs/any-network/invariant-checks.ts";
+import {
+  isViolatedByStep,
+  unreadSharedState,
+} from "#checker/model-check/methods/sampling/observed-steps.ts";
 import type { ObservableMemberState as Member } from "#model/cluster/member.ts";
 import { asLogIndex, asNodeId, asTerm, noIndex, noTerm } from "#model/raft/ids.ts";
 import { appendSingleEntry } from "#model/raft/log.ts";

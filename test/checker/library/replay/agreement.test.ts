@@ -7,11 +7,11 @@ import * as fc from "fast-check";
 import { expect } from "vitest";
 
 import { Limits } from "#checker/core/explore/limits.ts";
-import { runTask } from "#checker/check/run-task.ts";
-import { createQuestion } from "#checker/check/question.ts";
-import { decideAnswer } from "#checker/check/culprits.ts";
-import type { ModelOptions } from "#checker/options/schema.ts";
-import { resolveVariant } from "#checker/options/setup.ts";
+import { runTask } from "#checker/model-check/check/run-task.ts";
+import { createQuestion } from "#checker/model-check/check/question.ts";
+import { decideAnswer } from "#checker/model-check/check/culprits.ts";
+import type { ModelOptions } from "#checker/model-check/options/schema.ts";
+import { resolveVariant } from "#checker/model-check/options/setup.ts";
 import { verifyAndExportTrace } from "#checker/library/export-trace.ts";
 import { progressProperties } from "#checker/core/properties/progress-properties.ts";
 import { planForVariant } from "#checker/library/replay/other-variant.ts";

@@ -7,7 +7,7 @@ import { gunzipSync } from "node:zlib";
 
 import { expect, test } from "vitest";
 
-import { buildModel, resolveVariant } from "#checker/options/setup.ts";
+import { buildModel, resolveVariant } from "#checker/model-check/options/setup.ts";
 import { createUnreducedStateMachine } from "#checker/core/exhaustive/traces/concretize.ts";
 import { verifyTrace, assertTraceUsesVariantModule } from "#checker/library/replay/verify.ts";
 import { nameVariant } from "#checker/library/replay/trace-names.ts";

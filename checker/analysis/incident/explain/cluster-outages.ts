@@ -1,0 +1,270 @@
+/**
+ * Finds the outages that begin when the cluster loses its leader. Either of these proves that:
+ *
+ *     a became follower at term 8        the leader says that it has stepped down, exited or restarted
+ *
+ *     b became candidate at term 8       so many others say that they have no leader, or have exited or
+ *     c became follower at term 8        died, that it can have no quorum
+ *
+ * Such an outage ends with the next fact that names a leader.
+ */
+
+import { uniq, uniqBy } from "es-toolkit";
+
+import type { MemberHistory } from "#checker/analysis/logs/history/history.ts";
+import { readOwnTerm } from "#checker/analysis/logs/history/missing-lines.ts";
+import { listExits, listRunning, selectAbsences } from "./absences.ts";
+import { listDeaths } from "./deaths.ts";
+import { isKind, lacksLeader, leaderOf, sliceByTime, type Fact, type FactOf } from "./facts.ts";
+import { leaveNoQuorum, type Logs } from "./logs.ts";
+import {
+  findHandover,
+  findInitialLeader,
+  listFactsIn,
+  maxQuietTimeouts,
+  outageEndTimeouts,
+  type Outage,
+  type Span,
+} from "./outage.ts";
+
+export function findClusterOutages(logs: Logs): Outage[] {
+  const scanner = new LeaderScanner(logs);
+  for (const fact of logs.facts) scanner.read(fact);
+
+  return mergeLoops(scanner.finish(), logs)
+    .filter((span) => !mayHaveResumed(span, logs))
+    .map((span) => toClusterOutage(span, logs))
+    .filter(({ members }) => members.length > 0);
+}
+
+/** Follows who leads, and collects the spans in which nobody does. */
+class LeaderScanner {
+  readonly #logs: Logs;
+  readonly #spans: Span[] = [];
+  #open: Span | null = null;
+
+  #leader: string | null;
+  #term = 0;
+  /** Whether the leader has said that it no longer leads. A follower may still name it after that. */
+  #hasResigned = false;
+  /** The recent facts of the members that have not found a leader since. */
+  #losses: Fact[] = [];
+
+  constructor(logs: Logs) {
+    this.#logs = logs;
+    this.#leader = findInitialLeader(logs);
+  }
+
+  read(fact: Fact): void {
+    if (isKind(fact, "elected", "follows")) this.#readLeader(fact);
+    else if (this.#isResignation(fact) || this.#isLoss(fact)) this.#readLoss(fact);
+  }
+
+  finish(): Span[] {
+    return this.#open === null ? this.#spans : [...this.#spans, this.#open];
+  }
+
+  #readLeader(fact: FactOf<"elected" | "follows">): void {
+    this.#losses = this.#losses.filter(({ member }) => member !== fact.member);
+    const isOutdated = fact.term < this.#term || (fact.term === this.#term && this.#hasResigned);
+    if (isOutdated && fact.kind === "follows") return;
+
+    if (fact.term !== this.#term) this.#losses = [];
+    this.#leader = leaderOf(fact);
+    this.#term = fact.term;
+    this.#hasResigned = false;
+
+    if (this.#open !== null) this.#spans.push({ ...this.#open, last: fact });
+    this.#open = null;
+  }
+
+  #readLoss(fact: Fact): void {
+    const resigns = this.#isResignation(fact);
+    this.#hasResigned ||= resigns;
+    if (this.#open !== null) {
+      this.#open = { ...this.#open, last: fact };
+      return;
+    }
+
+    // Old facts expire, so that a log that ends early cannot vote for an outage.
+    const quietMs = maxQuietTimeouts * this.#logs.timeoutMsOf(fact);
+    this.#losses = [...this.#losses.filter(({ timeMs }) => timeMs >= fact.timeMs - quietMs), fact];
+    const losers = [...this.#losses, ...this.#listGone(fact.timeMs, quietMs)].map(
+      ({ member }) => member,
+    );
+    if (!resigns && !leaveNoQuorum(losers, fact.timeMs, this.#logs)) return;
+
+    // Earlier campaigns have disturbed nobody if the leader was still at work, to hand over or to be deposed.
+    const transfer = this.#losses.findLast(
+      (loss) => loss.kind === "campaign" && loss.by === "transfer",
+    );
+    const first = fact.kind === "deposed" && fact.isReply ? fact : (transfer ?? this.#losses[0]!);
+    const formerLeader = resigns ? fact.member : this.#leader;
+    this.#open = { first, trigger: fact, last: fact, formerLeader };
+  }
+
+  /** An absence counts only if it lasts, because a leader stays in office if the member is back before it steps down. */
+  #listGone(timeMs: number, quietMs: number): { readonly member: string }[] {
+    const logs = this.#logs;
+    const exits = listExits(logs.absences, timeMs, timeMs + quietMs).filter(
+      (exit) => !mayHaveReturned(exit, this.#leader, logs),
+    );
+    // A dead leader has no office to stay in.
+    const deaths = listDeaths(timeMs, timeMs, logs);
+    const isLeaderDead = deaths.some(({ member }) => member === this.#leader);
+    return [...exits, ...(isLeaderDead ? deaths : listDeaths(timeMs, timeMs + quietMs, logs))];
+  }
+
+  /** A leader that was cut off or paused steps down late, when its successor is already in office. */
+  #isResignation(fact: Fact): boolean {
+    if (fact.kind === "deposed") return fact.oldTerm >= this.#term;
+    if (fact.kind === "lostQuorum") return fact.term >= this.#term;
+    return isKind(fact, "exited", "failed", "started") && fact.member === this.#leader;
+  }
+
+  /** A member that is late to hear of the leader's own term has lost nothing. */
+  #isLoss(fact: Fact): boolean {
+    return isKind(fact, "enteredTerm", "deposed") ? fact.term > this.#term : lacksLeader(fact);
+  }
+}
+
+/**
+ * A member's next log may be missing, and a peer that is cut off would not notice its return. So its exit
+ * counts only if its own next start or the leader's log bears out that it stayed away, or the leader is gone too.
+ */
+function mayHaveReturned(exit: Fact, leader: string | null, logs: Logs): boolean {
+  const isBorneOut = sliceByTime(logs.facts, exit.timeMs).some(
+    (fact) =>
+      (fact.member === exit.member && fact.kind === "started") ||
+      (fact.member === leader && lacksLeader(fact)) ||
+      (fact.kind === "disconnected" && fact.peer === leader && fact.isClosedByPeer),
+  );
+  // A member closes its connections shortly before it logs its exit.
+  const isWatchedByLeader = sliceByTime(logs.facts, exit.timeMs - logs.timeoutMsOf(exit)).some(
+    (fact) =>
+      fact.member === leader &&
+      isKind(fact, "connected", "disconnected") &&
+      fact.peer === exit.member,
+  );
+  return !isBorneOut && !isWatchedByLeader;
+}
+
+/**
+ * A leader that resumes after a pause logs no election. So if it has not stepped down, and its log goes on
+ * long after the last campaign, the cluster is not shown to be down at the end. Only the campaigners were.
+ */
+function mayHaveResumed({ first, last, formerLeader }: Span, logs: Logs): boolean {
+  if (formerLeader === null || leaderOf(last) !== null) return false;
+  const own = sliceByTime(logs.listFactsOf(formerLeader), first.timeMs);
+  const quietMs = maxQuietTimeouts * logs.timeoutMsOf(last);
+  return (
+    own.some(({ timeMs }) => timeMs > last.timeMs + quietMs) &&
+    !own.some((fact) => lacksLeader(fact) || isKind(fact, "stopped", "exited", "failed"))
+  );
+}
+
+/** A leader that a reply deposes before it is stable has not ended the outage. */
+function mergeLoops(spans: readonly Span[], logs: Logs): Span[] {
+  const merged: Span[] = [];
+  for (const [i, span] of spans.entries()) {
+    const continues = i > 0 && continuesLoop(span, spans[i - 1]!, logs);
+    merged.push(continues ? { ...merged.pop()!, last: span.last } : span);
+  }
+  return merged;
+}
+
+function continuesLoop({ trigger }: Span, previous: Span, logs: Logs): boolean {
+  if (trigger.kind !== "deposed" || !trigger.isReply) return false;
+  // A handover that has succeeded is not to blame for what happens to the successor.
+  if (findHandover(previous, logs) !== null) return false;
+  // Nor is the earlier outage to blame for what a member does after it is stopped or started.
+  const meanwhile = sliceByTime(logs.facts, previous.last.timeMs, trigger.timeMs);
+  if (meanwhile.some((fact) => isKind(fact, "stopped", "failed", "started"))) return false;
+  if (mayHaveRestarted(trigger.from, previous, meanwhile, logs)) return false;
+  return trigger.timeMs - previous.last.timeMs < outageEndTimeouts * logs.timeoutMsOf(trigger);
+}
+
+/** Without a member's own lines, the others must have heard from it in the outage, and not lost it since. */
+function mayHaveRestarted(
+  member: string,
+  outage: Span,
+  since: readonly Fact[],
+  logs: Logs,
+): boolean {
+  if (since.some((fact) => fact.member === member)) return false;
+  return (
+    !listFactsIn(outage, logs).flatMap(listRunning).includes(member) ||
+    since.some((fact) => fact.kind === "disconnected" && fact.peer === member)
+  );
+}
+
+export function toClusterOutage(span: Span, logs: Logs): Outage {
+  const facts = listFactsIn(span, logs);
+  const endedTerm = findEndedTerm(span, logs);
+  const members = listWitnesses(span, facts, endedTerm, logs);
+  return {
+    ...span,
+    facts,
+    members,
+    isClusterWide: isVacancy(span, logs) || leaveNoQuorum(members, span.trigger.timeMs, logs),
+    isOngoing: leaderOf(span.last) === null,
+    timeoutMs: logs.timeoutMsOf(span.trigger),
+  };
+}
+
+/** A term has one leader, so nobody leads between that one's resignation and the win of the next term. */
+export const isVacancy = (span: Span, logs: Logs): boolean =>
+  span.last.kind === "elected" && span.last.term - 1 === findEndedTerm(span, logs);
+
+/** Returns the term whose leader has resigned with a span's trigger, or null if the lines show none. */
+function findEndedTerm({ trigger, formerLeader }: Span, logs: Logs): number | null {
+  if (trigger.member !== formerLeader) return null;
+  if (trigger.kind === "lostQuorum") return trigger.term;
+  if (trigger.kind === "deposed") return trigger.oldTerm;
+  if (!isKind(trigger, "exited", "failed", "started")) return null;
+
+  const wins = sliceByTime(logs.listFacts("elected"), 0, trigger.timeMs);
+  return wins.findLast(({ member }) => member === formerLeader)?.term ?? null;
+}
+
+/**
+ * Lists the members whose own logs show that they had no leader throughout a span. One whose log begins
+ * late or ends early may have had a leader in the rest of it, unless it was gone, or was still in the term
+ * whose leader had resigned.
+ */
+function listWitnesses(
+  { trigger, last }: Span,
+  facts: readonly Fact[],
+  endedTerm: number | null,
+  logs: Logs,
+): string[] {
+  const quietMs = maxQuietTimeouts * logs.timeoutMsOf(trigger);
+  const goneAtEnd = selectAbsences(logs.absences, last.timeMs, last.timeMs - quietMs);
+
+  function coversSpan({ member, source }: Fact): boolean {
+    const lines = logs.order.byMember.get(source.member.id)!;
+    const beginsLate = lines[0]!.timeMs > trigger.timeMs + quietMs;
+    if (beginsLate && readFirstTerm(source.member) !== endedTerm) return false;
+    return (
+      lines.at(-1)!.timeMs >= last.timeMs - quietMs ||
+      goneAtEnd.some((each) => each.member === member)
+    );
+  }
+
+  const earlierExits = listExits(logs.absences, trigger.timeMs, trigger.timeMs);
+  const recent = sliceByTime(logs.facts, trigger.timeMs - quietMs, trigger.timeMs).filter(
+    (fact) => "term" in fact,
+  );
+  const latestOfEach = uniqBy(recent.toReversed(), ({ member }) => member);
+  const signs = [...earlierExits, ...latestOfEach, ...facts].filter(
+    (fact) => lacksLeader(fact) || isKind(fact, "exited", "failed"),
+  );
+  const deaths = listDeaths(trigger.timeMs, trigger.timeMs, logs);
+  return uniq([...signs.filter(coversSpan), ...deaths].map(({ member }) => member));
+}
+
+/** Returns the term in which a member's log begins, or undefined if no line states one. */
+function readFirstTerm({ raft }: MemberHistory): number | undefined {
+  const first = raft.find(({ parsed }) => readOwnTerm(parsed) !== undefined);
+  return first && readOwnTerm(first.parsed);
+}

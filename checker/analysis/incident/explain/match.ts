@@ -1,0 +1,119 @@
+/**
+ * Searches the model for an execution that prints the same election lines as an outage.
+ *
+ * The search (see reproduction/) works on an *episode*, a run of lines with quiet before and after it.
+ * It needs a release and timers. Where the logs do not state those, several are tried in turn.
+ */
+
+import type { Limits } from "#checker/core/explore/limits.ts";
+import {
+  beginBeforeRestart,
+  listEpisodeLines,
+  minTraceMembers,
+  truncateEpisode,
+  type LogEpisode,
+} from "#checker/analysis/incident/reproduction/episodes.ts";
+import { reproduceEpisode } from "#checker/analysis/incident/reproduction/reproduce.ts";
+import { splitIntoEpisodes } from "#checker/analysis/incident/reproduction/split-episodes.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import { maxClusterSize } from "#traces/format/model-schema.ts";
+import type { LogLine } from "#checker/analysis/logs/history/history.ts";
+import { identifyLocation, type SourceLocation } from "#traces/files/location.ts";
+import { selectFacts } from "./facts.ts";
+import type { Logs } from "./logs.ts";
+import { listModels, type Model } from "./models.ts";
+import type { Outage } from "./outage.ts";
+import type { Settings } from "./settings.ts";
+
+export interface Match {
+  readonly kind: "found";
+  readonly trace: Trace;
+  readonly episode: LogEpisode;
+  readonly model: Model;
+}
+
+export type MatchResult =
+  | Match
+  | { readonly kind: "notSought" | "unsupportedSize" | "stopped" }
+  /** How far the likeliest model came, and the first line that it could not print. */
+  | {
+      readonly kind: "notFound";
+      readonly lines: number;
+      readonly matchedLines: number;
+      readonly blockingLine: LogLine | undefined;
+    };
+
+/** The first model fits the logs best, so it gets most of the states. */
+const maxStates = { first: 20_000, others: 5000 };
+
+export async function matchOutage(
+  outage: Outage,
+  settings: Settings,
+  logs: Logs,
+  limits: Limits,
+): Promise<MatchResult> {
+  const episode = selectEpisode(outage, logs);
+  if (episode === undefined) return { kind: "notSought" };
+  const size = episode.members.length;
+  if (size < minTraceMembers || size > maxClusterSize) return { kind: "unsupportedSize" };
+
+  const [likeliest, ...others] = listModels(settings);
+  const first = await reproduceEpisode(episode, likeliest, limits.withinStates(maxStates.first));
+  if (first.trace !== null) return { kind: "found", trace: first.trace, episode, model: likeliest };
+
+  const attempts = others.map((model) => ({ lines: episode, model }));
+  const longer = beginBeforeRestart(episode);
+  if (longer) attempts.unshift({ lines: longer, model: likeliest });
+  for (const { lines, model } of attempts) {
+    const { trace } = await reproduceEpisode(lines, model, limits.withinStates(maxStates.others));
+    if (trace !== null) return { kind: "found", trace, episode, model };
+  }
+  if (limits.isReached()) return { kind: "stopped" };
+
+  const { lines, matchedLines, blockingLine } = first.match;
+  const blocking = listEpisodeLines(episode).find(({ line }) => line.location === blockingLine);
+  return { kind: "notFound", lines, matchedLines, blockingLine: blocking?.line };
+}
+
+/** Returns a function that gives the index of the step in which a trace prints a line, if it does. */
+export function indexSteps({ history }: Trace): (line: SourceLocation) => number | undefined {
+  const steps = new Map(history?.lines.map((line) => [identifyLocation(line), line.step - 1]));
+  return (line) => steps.get(identifyLocation(line));
+}
+
+/** A longer outage only repeats itself, and would exhaust the search. */
+const maxCampaigns = 30;
+
+/** Returns the episode of an outage's last election, without what follows the recovery. */
+function selectEpisode(outage: Outage, logs: Logs): LogEpisode | undefined {
+  const { facts, timeoutMs } = outage;
+  const elections = selectFacts(
+    facts,
+    "campaign",
+    "preCampaign",
+    "deposed",
+    "lostQuorum",
+    "enteredTerm",
+  );
+  const anchor = (elections[maxCampaigns] ?? elections.at(-1))?.source.line;
+  const episode = splitIntoEpisodes({ ...logs, electionMs: timeoutMs }).find((each) =>
+    listEpisodeLines(each).some(({ line }) => line === anchor),
+  );
+  return episode && dropAftermath(episode, outage, logs);
+}
+
+/** A leader that was cut off goes on campaigning, and its old messages arrive when the network heals. */
+function dropAftermath(
+  episode: LogEpisode,
+  { facts, last, timeoutMs }: Outage,
+  logs: Logs,
+): LogEpisode {
+  const lines = listEpisodeLines(episode);
+  const timeOf = ({ position }: { position: number }) => logs.order.all[position]!.timeMs;
+  const isAfterPause = (i: number) =>
+    i > 0 && timeOf(lines[i]!) - timeOf(lines[i - 1]!) > timeoutMs / 4;
+  const end = selectFacts(facts, "campaign", "preCampaign")[maxCampaigns] ?? last;
+  const endMs = end.timeMs + 2 * (end.source.line.timestamp?.resolutionMs ?? 0);
+  const firstDropped = lines.find((line, i) => timeOf(line) > endMs && isAfterPause(i));
+  return firstDropped === undefined ? episode : truncateEpisode(episode, firstDropped.position);
+}

@@ -1,0 +1,75 @@
+/**
+ * Explains why a cluster had no leader. It explains elections, and nothing else.
+ *
+ *     explain/        logs → outages and their causes, and a trace that prints the same lines
+ *     remedies/       trace → checks of what would have helped
+ *     wording/        both → the report, in which each statement cites its lines
+ *     report/         the report → index.html, and the files that it links to
+ *
+ * `explainIncident` takes a second or two. `compareRemedies` can take a minute, so a caller should show
+ * the explanation first.
+ */
+
+import type { Answer } from "#checker/verdict/decide.ts";
+import type { Executor } from "#checker/model-check/check/task.ts";
+import type { Limits } from "#checker/core/explore/limits.ts";
+import type { LogHistory } from "#checker/analysis/logs/history/history.ts";
+import { analyzeLogs, type AnalysisOptions } from "./explain/analysis.ts";
+import { matchOutage } from "./explain/match.ts";
+import { checkRemedies } from "./remedies/check-remedies.ts";
+import { listRemedies } from "./remedies/list-remedies.ts";
+import type { IncidentReport } from "./schema.ts";
+import type { Incident } from "./types.ts";
+import { isCauseUnknown } from "./wording/circumstances.ts";
+import { describeAnalysis } from "./wording/explanation.ts";
+import { hasPreVoteEverywhere } from "./wording/fix.ts";
+import { describeRemedies } from "./wording/remedies.ts";
+
+/** @throws UsageError if the selected outage does not exist. */
+export async function explainIncident(
+  history: LogHistory,
+  options: AnalysisOptions,
+  limits: Limits,
+): Promise<Incident> {
+  const analysis = analyzeLogs(history, options);
+  const { outage, settings, logs } = analysis;
+  const isWhole = outage !== null && outage.lastBeyondHole === undefined;
+  const search = isWhole ? await matchOutage(outage, settings, logs, limits) : null;
+
+  const match = search?.kind === "found" ? search : null;
+  return { report: describeAnalysis(analysis, search), analysis, match, remedies: [] };
+}
+
+/** Adds the remedies to an incident. Without a match there are none, since the model may not fit. */
+export async function compareRemedies(incident: Incident, execute: Executor): Promise<Incident> {
+  const { report, analysis, match } = incident;
+  const applicable = match === null ? [] : listRemedies(analysis, match);
+  if (applicable.length === 0) return incident;
+
+  const { length } = report.outages[report.explained!]!;
+  const remedies = await checkRemedies(applicable, length?.isExact ? length.ms : null, execute);
+  const table = describeRemedies(remedies, {
+    fixes: report.fixes,
+    hasPreVote: hasPreVoteEverywhere(analysis.logs),
+    isCauseUnknown: isCauseUnknown(analysis.outage!, analysis.logs),
+    outageLength: length?.text,
+  });
+  return { ...incident, remedies, report: { ...report, remedies: table } };
+}
+
+/**
+ * Returns "fail" if the model violates safety, and "unknown" if anything is unexplained or undecided. That
+ * includes how any outage ends, even that of one member, which may be all that is left of the cluster. A
+ * script must not take a cluster that is still down for a success.
+ */
+export function judgeIncident(report: IncidentReport): Answer {
+  const { unexplained, gaps, outages, match, remedies } = report;
+  if (remedies?.safety === "violated") return "fail";
+  if (unexplained.length > 0 || gaps.length > 0) return "unknown";
+  if (outages.some(({ isOngoing }) => isOngoing)) return "unknown";
+  if (match !== null && match.result !== "found") return "unknown";
+  if (remedies === null) return "pass";
+
+  const verdicts = [remedies.safety, ...remedies.rows.map(({ verdict }) => verdict)];
+  return verdicts.includes("unknown") ? "unknown" : "pass";
+}

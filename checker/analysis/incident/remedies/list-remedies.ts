@@ -1,0 +1,154 @@
+/**
+ * Lists the *remedies*: the changes that an operator could have made. Each is a model that starts in the
+ * state in which the outage began:
+ *
+ *     etcd 3.1.4, as it was
+ *     etcd 3.1.4 with default timers
+ *     PreVote, added as the outage began
+ *
+ * They apply to two kinds of outage: a member has deposed the leader, or the leader fell silent and the
+ * others replaced it. In any other, too few members ran, or the change of leader was wanted.
+ */
+
+import type { Analysis } from "#checker/analysis/incident/explain/analysis.ts";
+import { selectFacts } from "#checker/analysis/incident/explain/facts.ts";
+import type { Logs } from "#checker/analysis/incident/explain/logs.ts";
+import { indexSteps, type Match } from "#checker/analysis/incident/explain/match.ts";
+import { findVariant, type Model } from "#checker/analysis/incident/explain/models.ts";
+import type { ExplainedOutage } from "#checker/analysis/incident/explain/outages.ts";
+import {
+  dropEpisodeStart,
+  listEpisodeLines,
+  type EpisodeLine,
+} from "#checker/analysis/incident/reproduction/episodes.ts";
+import { deriveScenario } from "#checker/analysis/incident/reproduction/reproduce.ts";
+import type { Remedy } from "#checker/analysis/incident/types.ts";
+import { builtInScenarios } from "#model/cluster/scenarios/catalog.ts";
+import type { Scenario } from "#model/cluster/scenarios/scenarios.ts";
+import { findBorrowedRules } from "#model/cluster/variants/borrowed-rules.ts";
+import { noNode } from "#model/raft/ids.ts";
+import { defaultElectionMs, defaultTickMs } from "#checker/analysis/logs/history/timers.ts";
+
+/** Lists the remedies that apply, after the cluster as it was. The list is empty if none does. */
+export function listRemedies({ outage, settings, logs }: Analysis, match: Match): Remedy[] {
+  // In the model, all members tick alike.
+  const heartbeats = new Set(settings.processes.flatMap((each) => each.settings.heartbeatMs ?? []));
+  if (outage === null || heartbeats.size > 1 || logs.history.reset !== null) return [];
+  const scenario = findScenario(outage, match);
+  if (scenario === null) return [];
+
+  const { server, variant } = match.model;
+  const release = `etcd ${server.version}`;
+  const label = settings.isVersionStated
+    ? `${release}, as it was`
+    : `${release} (assumed), unchanged`;
+  const remedies: Remedy[] = [{ id: "none", label, variant, scenario }];
+
+  const hasLongTimers = scenario.tickMs * scenario.electionTick > defaultElectionMs;
+  if (hasLongTimers && hasEqualTimers(scenario) && !needsLongTimers(logs))
+    remedies.push({
+      id: "timers",
+      label: `${release} with default timers`,
+      variant,
+      scenario: { ...scenario, ...defaultTimers },
+    });
+  if (outage.cause.kind === "disruption" && !variant.rules.preVote)
+    remedies.push(...listPreVoteRemedies(match.model, scenario));
+  return remedies.length > 1 ? remedies : [];
+}
+
+const defaultTimers = { tickMs: defaultTickMs, electionTick: defaultElectionMs / defaultTickMs };
+
+/** The model has no slow disks. With the default timers, such a stall could have cost the leader. */
+function needsLongTimers({ history, listFacts }: Logs): boolean {
+  const unattributed = history.unattributed.flatMap(({ event }) =>
+    event.kind === "stalled" ? event : [],
+  );
+  return [...listFacts("stalled"), ...unattributed].some(
+    ({ durationMs }) => durationMs >= defaultElectionMs / 2,
+  );
+}
+
+const hasEqualTimers = ({ memberOverrides = {} }: Scenario): boolean =>
+  Object.values(memberOverrides).every(({ electionTick }) => electionTick === undefined);
+
+/** PreVote must not get the credit for another change, so an upgrade that it needs has a row of its own. */
+function listPreVoteRemedies({ server, variant: original }: Model, scenario: Scenario): Remedy[] {
+  const remedies: Remedy[] = [];
+  // No server before 3.4 can enable PreVote. Only those releases word their logs as 3.1 does.
+  const needsUpgrade = original.rules.wording === "3.1";
+  const upgraded = needsUpgrade ? { ...server, version: "3.4", preVote: false } : server;
+  if (needsUpgrade)
+    remedies.push({
+      id: "upgrade",
+      label: "etcd 3.4 without PreVote",
+      variant: findVariant(upgraded),
+      scenario,
+    });
+
+  // A member's overrides stay. They can only turn PreVote on, since the variant had it off.
+  const variant = findVariant({ ...upgraded, preVote: true });
+  remedies.push({ id: "prevote", label: "PreVote, added as the outage began", variant, scenario });
+  if (hasEqualTimers(scenario))
+    remedies.push({
+      id: "prevention",
+      label: "PreVote, enabled all along",
+      variant,
+      scenario: startBeforeFault(scenario),
+    });
+  return remedies;
+}
+
+/** Returns a healthy cluster in which one member is cut off, may reboot, and returns. */
+function startBeforeFault({ members, tickMs, electionTick }: Scenario): Scenario {
+  const partition = builtInScenarios.find(({ name }) => name === "partition")!;
+  return { ...partition, members, tickMs, electionTick };
+}
+
+function findScenario(outage: ExplainedOutage, match: Match): Scenario | null {
+  if (outage.cause.kind === "disruption") return findStart(outage, match);
+  if (!isReplacementOfSilentLeader(outage)) return null;
+  const start = findStart(outage, match);
+  return start && stopLeader(start);
+}
+
+/**
+ * Returns the state before the step in which the trace prints the outage's first fact. A state from the
+ * middle of that step would give a plausible table about a cluster that never existed. Returns null if the
+ * lines up to there do not show the leader that was lost, or if the model lacks that release's rules for it.
+ */
+function findStart(
+  { first, formerLeader }: ExplainedOutage,
+  { trace, episode, model }: Match,
+): Scenario | null {
+  const findStep = indexSteps(trace);
+  const firstStep = findStep(first.source.line.location);
+  if (firstStep === undefined) return null;
+
+  const isKept = ({ line }: EpisodeLine) => (findStep(line.location) ?? Infinity) >= firstStep;
+  const { position } = listEpisodeLines(episode).find(isKept)!;
+  const scenario = deriveScenario(dropEpisodeStart(episode, position), model);
+  if (findBorrowedRules({ variant: model.variant, scenario }) !== null) return null;
+  const leader = scenario.cluster!.find(({ role }) => role === "leader");
+  return leader?.name === formerLeader ? scenario : null;
+}
+
+/** Tests whether the followers timed out and elected another, with nothing else happening meanwhile. */
+const isReplacementOfSilentLeader = ({
+  cause,
+  last,
+  facts,
+  formerLeader,
+}: ExplainedOutage): boolean =>
+  cause.kind === "timeout" &&
+  last.kind === "elected" &&
+  last.member !== formerLeader &&
+  selectFacts(facts, "started", "exited", "failed", "stalled").length === 0;
+
+function stopLeader(scenario: Scenario): Scenario {
+  const down = { condition: "down", role: "follower", lead: noNode } as const;
+  const cluster = scenario.cluster!.map((each) =>
+    each.role === "leader" ? { ...each, ...down } : each,
+  );
+  return { ...scenario, cluster };
+}

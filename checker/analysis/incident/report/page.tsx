@@ -1,0 +1,139 @@
+/** Renders index.html. It has all that the screen has, the figures, and the text of every cited line. */
+
+import { compact } from "es-toolkit";
+
+import type { Incident } from "#checker/analysis/incident/types.ts";
+import { upgradeGuideUrl } from "#checker/analysis/incident/wording/advice.ts";
+import {
+  listAllSteps,
+  listCauses,
+  listNumberedOutages,
+} from "#checker/analysis/incident/wording/explanation.ts";
+import { tellStory } from "#checker/analysis/incident/wording/story.ts";
+import { recoveryGuideLink } from "#checker/analysis/incident/wording/unexplained.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import { Prose } from "#traces/render/html/page-helpers.tsx";
+import { Chart } from "./chart.tsx";
+import { MatchedEvents } from "./matched-events.tsx";
+import { Cited, Statements } from "./parts.tsx";
+import { Remedies, RemedyStateSpaces } from "./remedies.tsx";
+import type { IncidentReport, Statement } from "#checker/analysis/incident/schema.ts";
+import { traceNames } from "./traces.ts";
+import { buildTracks } from "./tracks.ts";
+
+interface PageProps {
+  readonly incident: Incident;
+  /** Where the other files of the report are, or null if the page is saved alone. */
+  readonly directory: string | null;
+  readonly traces: ReadonlyMap<string, Trace>;
+}
+
+export function IncidentPage({ incident, directory, traces }: PageProps) {
+  const { report, analysis, match, remedies } = incident;
+  const { title, files, lastFacts } = report;
+  const chapters = analysis.outage === null ? [] : tellStory(analysis.outage, match?.trace ?? null);
+  const trace = traces.get(traceNames.match);
+  const hasLinks = directory !== null;
+  const tracks = buildTracks(incident, chapters, traces);
+  return (
+    <main class="report">
+      <h1>
+        <Prose text={title} />
+      </h1>
+      <Unexplained report={report} />
+      <Answer report={report} />
+      <Chart tracks={hasLinks ? tracks : tracks.map((track) => ({ ...track, links: [] }))} />
+      <Story report={report} />
+      {trace && <MatchedEvents trace={trace} files={files} hasLinks={hasLinks} />}
+      <Remedies incident={incident} directory={directory} />
+      <Steps steps={listAllSteps(report)} />
+      <Statements heading="What each member logged last" statements={lastFacts} files={files} />
+      <Statements heading="All outages" statements={listNumberedOutages(report)} files={files} />
+      {hasLinks && <RemedyStateSpaces remedies={remedies} chapters={chapters} />}
+    </main>
+  );
+}
+
+function Unexplained({ report: { unexplained, files } }: { report: IncidentReport }) {
+  if (unexplained.length === 0) return null;
+  return (
+    <>
+      <Statements heading="Not explained" statements={unexplained} files={files} />
+      <p>
+        {recoveryGuideLink.text} <a href={recoveryGuideLink.url}>{recoveryGuideLink.url}</a>
+      </p>
+    </>
+  );
+}
+
+function Answer({ report }: { report: IncidentReport }) {
+  const { gaps, warnings, fixes, remedies, files } = report;
+  const entries: [label: string, statements: readonly Statement[]][] = [
+    ["Missing", gaps],
+    ["Cause", listCauses(report)],
+    ["Warning", warnings],
+    ["Fix", compact([...fixes, remedies?.fix]).map((text) => ({ text, lines: [] }))],
+  ];
+  const hasSteps = listAllSteps(report).length > 0;
+  return (
+    <dl class="answer">
+      {entries
+        .filter(([, statements]) => statements.length > 0)
+        .map(([label, statements]) => (
+          <>
+            <dt>{label}</dt>
+            <dd>
+              <Statements statements={statements} files={files} />
+              {label === "Fix" && hasSteps && <a href={`#${stepsId}`}>The steps are below.</a>}
+            </dd>
+          </>
+        ))}
+    </dl>
+  );
+}
+
+function Story({ report: { story, match, assumed, files } }: { report: IncidentReport }) {
+  if (match === null) return null;
+  return (
+    <>
+      <h2>What happened</h2>
+      <ol class="phases">
+        {story.map((chapter, i) => (
+          <li key={i}>
+            <code>{chapter.time}</code>
+            <Cited statement={chapter} files={files} />
+          </li>
+        ))}
+      </ol>
+      <Cited statement={match} files={files} />
+      {assumed.length > 0 && <p class="bounds">{`Assumed: ${assumed.join(" ")}`}</p>}
+    </>
+  );
+}
+
+const stepsId = "steps";
+
+function Steps({ steps }: { steps: readonly string[] }) {
+  if (steps.length === 0) return null;
+  return (
+    <>
+      <h2 id={stepsId}>How to get there</h2>
+      <ol class="fix-steps">
+        {steps.map((step) => (
+          <Step key={step} text={step} />
+        ))}
+      </ol>
+    </>
+  );
+}
+
+/** A step may end with the address of etcd's guide. No other text becomes a link, since names come from logs. */
+function Step({ text }: { text: string }) {
+  const hasLink = text.endsWith(upgradeGuideUrl);
+  return (
+    <li>
+      <Prose text={hasLink ? text.slice(0, -upgradeGuideUrl.length) : text} />
+      {hasLink && <a href={upgradeGuideUrl}>{upgradeGuideUrl}</a>}
+    </li>
+  );
+}

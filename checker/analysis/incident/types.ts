@@ -1,0 +1,34 @@
+/** Defines what `incident` computes. The steps, the wording and the report all share these types. */
+
+import type { Result } from "#checker/model-check/check/result.ts";
+import type { RecoveryTimeEstimate } from "#checker/core/findings/recovery-estimate.ts";
+import type { Scenario } from "#model/cluster/scenarios/scenarios.ts";
+import type { RaftVariant } from "#model/cluster/variants/variants.ts";
+import type { Analysis } from "./explain/analysis.ts";
+import type { Match } from "./explain/match.ts";
+import type { IncidentReport, RemedyRow } from "./schema.ts";
+
+/** A report, and the results behind it. */
+export interface Incident {
+  readonly report: IncidentReport;
+  readonly analysis: Analysis;
+  readonly match: Match | null;
+  readonly remedies: readonly CheckedRemedy[];
+}
+
+/** A change that an operator could have made, as a model that starts where the outage began. */
+export interface Remedy {
+  readonly id: RemedyRow["id"];
+  readonly label: string;
+  readonly variant: RaftVariant;
+  readonly scenario: Scenario;
+}
+
+export interface CheckedRemedy extends Remedy {
+  readonly stableLeader: Result;
+  /** These are checked only for some remedies. */
+  readonly rounds: Result | undefined;
+  readonly safety: readonly Result[];
+  readonly slowest: Result | undefined;
+  readonly recovery: RecoveryTimeEstimate | undefined;
+}

@@ -1,0 +1,162 @@
+/** Words the table "What would have helped", and what it rests on. */
+
+import { compact, pick, sumBy } from "es-toolkit";
+
+import { listPhrases } from "#checker/model-check/check/bounds.ts";
+import { formatChance } from "#checker/model-check/check/report/estimate.ts";
+import { describeMean, formatSeconds } from "#checker/model-check/check/report/table.ts";
+import { boundsNewEntries } from "#checker/model-check/check/result.ts";
+import type { RemedyRow, RemedyTable } from "#checker/analysis/incident/schema.ts";
+import type { CheckedRemedy } from "#checker/analysis/incident/types.ts";
+import { toPlainLine } from "#traces/util/escape.ts";
+import {
+  formatCountWithNoun,
+  formatList,
+  formatWithThousandsSeparators,
+} from "#traces/util/format.ts";
+import { describeChanges } from "./advice.ts";
+
+/**
+ * @param remedies - The first is the cluster as it was.
+ * @param cluster - The advice that follows from its logs alone, and whether every member has PreVote. If the
+ *   cause is unknown, it may be a slow disk, which shorter timers would make worse.
+ */
+export function describeRemedies(
+  remedies: readonly CheckedRemedy[],
+  cluster: {
+    readonly fixes: readonly string[];
+    readonly hasPreVote: boolean;
+    readonly isCauseUnknown?: boolean;
+    /** Such as "13 s". */
+    readonly outageLength?: string | undefined;
+  },
+): RemedyTable {
+  const asItWas = remedies[0]!;
+  const safety = judgeSafety(remedies);
+  const latencyMs = remedies.find(({ recovery }) => recovery !== undefined)?.recovery?.latencyMs;
+  const timersHelp = doDefaultTimersHelp(remedies);
+  const advisesTimers =
+    timersHelp && cluster.hasPreVote && !cluster.isCauseUnknown && cluster.fixes.length === 0;
+  const advice = advisesTimers ? describeChanges([{ kind: "defaultTimers" }]) : null;
+  return {
+    rows: remedies.map(toRow),
+    safety: safety.verdict,
+    chance: describeChance(asItWas, cluster.outageLength),
+    warning: timersHelp && !cluster.hasPreVote ? warningAboutTimers : null,
+    fix: advice && advice.fixes.join(" "),
+    steps: advice?.steps ?? [],
+    checked: [
+      describeExtent(asItWas),
+      compact([safety.text, describeLivelock(asItWas)]).join(" "),
+      ...explainUnknownRows(remedies),
+    ],
+    assumed: compact([
+      describeBounds(asItWas),
+      latencyMs !== undefined &&
+        `Outage times come from a simulation with ${latencyMs} ms latency.`,
+      remedies.some(({ id }) => id === "prevention") &&
+        "The last row begins with a healthy cluster, which one follower leaves and rejoins.",
+    ]),
+  };
+}
+
+function toRow(remedy: CheckedRemedy): RemedyRow {
+  const { id, label, variant, recovery } = remedy;
+  return {
+    id,
+    label: toPlainLine(label),
+    variant: variant.name,
+    ...describeWorstCase(remedy),
+    mean: recovery === undefined ? null : describeMean(recovery),
+    p99: recovery?.p99Ms ? formatSeconds(recovery.p99Ms) : null,
+  };
+}
+
+function describeWorstCase({
+  stableLeader,
+  rounds,
+}: CheckedRemedy): Pick<RemedyRow, "verdict" | "worstCase"> {
+  if (stableLeader.verdict === "violated") return { verdict: "violated", worstCase: "livelock" };
+  if (stableLeader.verdict !== "holds") return { verdict: "unknown", worstCase: "unknown" };
+
+  const worst = rounds?.verdict === "holds" ? rounds.worstCase : undefined;
+  if (typeof worst?.value !== "number") return { verdict: "holds", worstCase: "recovers" };
+  if (worst.value === 0) return { verdict: "holds", worstCase: "no outage" };
+  const count = formatCountWithNoun(worst.value, "round");
+  return { verdict: "holds", worstCase: worst.bound === "exact" ? count : `≤ ${count}` };
+}
+
+/** An invariant that no execution puts to the test is no evidence of safety, so some other must hold. */
+function judgeSafety(remedies: readonly CheckedRemedy[]): {
+  verdict: RemedyTable["safety"];
+  text: string;
+} {
+  const results = remedies.flatMap(({ safety }) => safety);
+  const violation = results.find(({ verdict }) => verdict === "violated");
+  if (violation !== undefined)
+    return { verdict: "violated", text: `${violation.property} is violated.` };
+
+  const tested = results.filter(({ verdict }) => verdict !== "vacuous");
+  if (tested.length === 0)
+    return { verdict: "unknown", text: "No execution puts safety to the test." };
+  // The table has no place for a proof's bound, and its searches have instant messages, which need none.
+  if (tested.every((result) => result.verdict === "holds" && !boundsNewEntries(result)))
+    return { verdict: "holds", text: "Safety holds." };
+  return { verdict: "unknown", text: "Safety is unknown." };
+}
+
+/** A search may end at its first livelock. Only a picture shows that it has gone on to the last state. */
+function describeExtent({ stableLeader: { verdict, picture } }: CheckedRemedy): string {
+  if (picture !== undefined) {
+    const states = formatWithThousandsSeparators(
+      sumBy(picture.stateSpace.boxes, (box) => box.states),
+    );
+    return `Every interleaving from the start of the outage (${states} states).`;
+  }
+  if (verdict === "violated")
+    return "Interleavings from the start of the outage, up to the first livelock.";
+  const extent = verdict === "holds" ? "Every interleaving" : "Some interleavings";
+  return `${extent} from the start of the outage.`;
+}
+
+/** The report says elsewhere how many members there are, and which timers they have. */
+function describeBounds({ stableLeader: { bounds } }: CheckedRemedy): string | null {
+  if (bounds === undefined) return null;
+  const phrases = listPhrases(pick(bounds, ["delay", "order", "skew", "events"]));
+  return `The searches have ${formatList(phrases)}.`;
+}
+
+function describeLivelock({ stableLeader: { verdict } }: CheckedRemedy): string | null {
+  return verdict === "violated" ? "Elections can repeat forever, which is a livelock." : null;
+}
+
+function explainUnknownRows(remedies: readonly CheckedRemedy[]): string[] {
+  const results = remedies.flatMap(({ stableLeader, safety }) => [stableLeader, ...safety]);
+  const reasons = results.flatMap(({ verdict, reason }) => (verdict === "unknown" && reason) || []);
+  return reasons.slice(0, 1).map((reason) => `Some results are unknown: ${reason}.`);
+}
+
+/** Says how the real outage compares with the simulated ones, since the table's figures can be far below it. */
+function describeChance({ recovery }: CheckedRemedy, length: string | undefined): string | null {
+  const tail = recovery?.atLeast[0];
+  if (tail === undefined || length === undefined) return null;
+  const chance = `the chance of ${length} or more is ${formatChance(tail.chance)}`;
+  if (tail.chance.value === 0)
+    return `The simulation may lack something that prolonged this outage: in the first row, ${chance}.`;
+  if (tail.ms > (recovery!.p99Ms?.value ?? Infinity))
+    return `This outage was a rare one, but fits the first row: ${chance}.`;
+  return `In the first row, ${chance}.`;
+}
+
+/** A change counts as helpful if it cuts the mean outage to at most this fraction. */
+const helpfulFraction = 0.8;
+
+function doDefaultTimersHelp(remedies: readonly CheckedRemedy[]): boolean {
+  const [beforeMs, afterMs] = ["none", "timers"].map(
+    (wanted) => remedies.find(({ id }) => id === wanted)?.recovery?.meanMs?.value,
+  );
+  return beforeMs !== undefined && afterMs !== undefined && afterMs <= helpfulFraction * beforeMs;
+}
+
+const warningAboutTimers =
+  "Do not shorten the timers until every member has PreVote. Without it, changing them member by member can block all elections.";

@@ -1,0 +1,96 @@
+/** Builds *statements*. All that `incident` says about logs is one: a text, and the lines that show it. */
+
+import { basename } from "node:path";
+
+import { compact, sortBy, uniq } from "es-toolkit";
+
+import type { Fact, FactOf } from "#checker/analysis/incident/explain/facts.ts";
+import type { Statement } from "#checker/analysis/incident/schema.ts";
+import { elideCommonDomain } from "#checker/analysis/logs/history/common-domain.ts";
+import type { LogLine } from "#checker/analysis/logs/history/history.ts";
+import type { SourceLocation } from "#traces/files/location.ts";
+import { formatTimeOfDay } from "#checker/analysis/logs/history/timestamps.ts";
+import { toPlainLine } from "#traces/util/escape.ts";
+import { formatDuration, formatList } from "#traces/util/format.ts";
+
+/** Names and quotes come from the logs, so a text may hold characters that would control a terminal. */
+export const citeLines = (
+  text: string,
+  lines: readonly { readonly location: SourceLocation; readonly text: string }[],
+): Statement => ({
+  text: toPlainLine(text),
+  lines: lines.map((line) => ({ ...line.location, text: toPlainLine(line.text) })),
+});
+
+export const citeFacts = (
+  text: string,
+  facts: readonly Fact[],
+  further: readonly LogLine[] = [],
+): Statement => citeLines(text, [...facts.map(selectCitedLine), ...further]);
+
+const selectCitedLine = ({ proof, source }: Fact) => proof ?? source.line;
+
+/** Returns the time of a fact as its own line has it, so that the reader can find it there. */
+export const formatTime = ({ source }: Fact): string | null =>
+  formatTimeOfDay(source.line.timestamp);
+
+/** Returns " at 10:41:08" for the line that is cited, or nothing for a line without a time. */
+export const formatAtTime = (fact: Fact): string => formatAtTimes([fact]);
+
+/** Like {@link formatAtTime}, but one time never stands for facts of several: " between … and …". */
+export function formatAtTimes(facts: readonly Fact[]): string {
+  // If the clocks differ, the true order would print a range that leaves out some of the lines' own times.
+  const timestamps = compact(facts.map((fact) => selectCitedLine(fact).timestamp));
+  const times = sortBy(timestamps, [({ ms, utcOffsetMs }) => ms + utcOffsetMs]).map(
+    formatTimeOfDay,
+  );
+  const [first, last] = [times[0], times.at(-1)];
+  if (first == null) return "";
+  return first === last ? ` at ${first}` : ` between ${first} and ${last}`;
+}
+
+/** Formats the times of some facts as "05:51:09-14", or as "05:51:09-06:10:20". */
+export function formatTimeRange(facts: readonly Fact[]): string | null {
+  const [from, to] = [facts[0]!, facts.at(-1)!].map(({ source }) => source.line.timestamp);
+  const [first, last] = [formatTime(facts[0]!), formatTime(facts.at(-1)!)];
+  if (first === null || last === null || last === first || to!.ms < from!.ms) return first;
+  const minute = first.slice(0, -"SS".length);
+  return `${first}-${last.startsWith(minute) ? last.slice(minute.length) : last}`;
+}
+
+/** Lists the members that have logged some facts, as in "a, b and c". */
+export const formatMembers = (facts: readonly Pick<Fact, "member">[]): string =>
+  formatList(uniq(facts.map(({ member }) => member)).sort());
+
+export const formatStall = ({ isDisk, durationMs }: FactOf<"stalled">): string =>
+  `${isDisk ? "waited for its disk" : "sent no heartbeat"} for ${formatDuration(durationMs)}`;
+
+/** Of more lines than this in one file, only the range is shown. */
+const maxLinesPerFile = 3;
+
+/**
+ * Formats locations as "a.log:12,40 b.log:7-95". With a single file, that is just "12,40".
+ *
+ * @param files - All files of the logs. If two have the same name, whole paths are shown.
+ */
+export function formatLocations({ lines }: Statement, files: readonly string[]): string {
+  const names = files.map((file) => basename(file));
+  const labels = elideCommonDomain(uniq(names).length === files.length ? names : files);
+  const parts = [...Map.groupBy(lines, ({ file }) => file)].map(([file, cited]) => {
+    const sorted = uniq(cited.map(({ line }) => line)).sort((a, b) => a - b);
+    const numbers =
+      sorted.length > maxLinesPerFile ? `${sorted[0]}-${sorted.at(-1)}` : sorted.join(",");
+    return files.length === 1
+      ? numbers
+      : `${labels[files.indexOf(file)] ?? basename(file)}:${numbers}`;
+  });
+  return toPlainLine(parts.join(" "));
+}
+
+/** Like {@link formatLocations}, but says what bare numbers are, as in "lines 12,40". */
+export function formatCitation(statement: Statement, files: readonly string[]): string {
+  const locations = formatLocations(statement, files);
+  if (files.length > 1) return locations;
+  const count = uniq(statement.lines.map(({ line }) => line)).length;
+  return `${count === 1 ? "line" : "lines"} ${locations}`;
+}

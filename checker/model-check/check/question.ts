@@ -1,0 +1,160 @@
+/**
+ * Defines a *question*: a variant, and the options with which it is checked. Each question becomes one
+ * row of a table, whether a command, a script or an incident has asked it.
+ *
+ *     check etcd-3.4 etcd-3.6 --members 3,5     four questions, from "etcd-3.4 / members=3" on
+ */
+
+import { difference, intersection, isString, omit, partition, pick } from "es-toolkit";
+
+import type { Property } from "#checker/core/properties/properties.ts";
+import { loadProperties } from "#checker/model-check/options/property-files.ts";
+import { rejectDuplicate } from "#checker/model-check/options/scenario-members.ts";
+import {
+  clusterOptionNames,
+  scenarioOptionNames,
+  timerOptionNames,
+} from "#checker/model-check/options/schema.ts";
+import {
+  resolveScenario,
+  resolveTimedScenario,
+  withPreVote,
+} from "#checker/model-check/options/setup.ts";
+import { roundUpToTicks } from "#checker/model-check/options/timers.ts";
+import { isModulePath } from "#checker/model-check/modules/loading/compile.ts";
+import type { RaftVariant } from "#model/cluster/variants/variants.ts";
+import { parseDurationMs } from "#traces/util/duration.ts";
+import { formatCountWithNoun } from "#traces/util/format.ts";
+import { formatTicks } from "./bounds.ts";
+import {
+  describeOptions,
+  liftSettings,
+  validateCheckOptions,
+  type QuestionOptions,
+} from "./check-options.ts";
+
+export interface Question {
+  readonly variant: RaftVariant;
+  readonly options: Omit<QuestionOptions, "properties" | "maxRounds">;
+  /** The properties and groups that the user has named. If there are none, the usual ones are checked. */
+  readonly named: readonly string[];
+  /** Those of them that the user has written. */
+  readonly customProperties: readonly Property[];
+  /** Names its row, with the options in which the rows differ. */
+  readonly label: string;
+  /** What the user has changed in the model for all rows, such as ["members=5", "crashes=1"]. */
+  readonly changes: readonly string[];
+  /** Whether it is one row of several. That changes what is shown and drawn, but not what is checked. */
+  readonly isCompared: boolean;
+}
+
+/** Tests whether a question is about one scenario. Any other gets the whole suite. */
+export const isAboutOneScenario = ({ options }: Question): boolean =>
+  scenarioOptionNames.some((name) => options[name] !== undefined);
+
+/** @throws UsageError if an option is invalid, or a file with properties cannot be loaded. */
+export function createQuestion(given: RaftVariant, givenOptions: QuestionOptions = {}): Question {
+  const {
+    properties = [],
+    maxRounds,
+    ...options
+  } = liftSettings(validateCheckOptions(givenOptions));
+  const variant = withPreVote(given, options.preVote);
+
+  const [names, custom] = partition(properties, (each) => isString(each) && !isModulePath(each));
+  const customProperties = loadProperties(custom);
+  const named = [...names.filter(isString), ...customProperties.map(({ name }) => name)];
+  if (maxRounds !== undefined) named.push(`ElectionRounds:${maxRounds}`);
+
+  const changes = listChanges(options, givenOptions);
+  return {
+    variant,
+    options,
+    named,
+    customProperties,
+    label: variant.name,
+    changes,
+    isCompared: false,
+  };
+}
+
+/** Returns the same question with other options for its model. */
+export const withOptions = (question: Question, options: Question["options"]): Question => ({
+  ...question,
+  options,
+  changes: listChanges(options, options),
+});
+
+/**
+ * Returns a question for each combination of a variant and one entry of `varied`.
+ *
+ * @param shared - The options of all rows.
+ * @param varied - The options that set the rows of a variant apart, such as [{ members: 3 }, { members: 5 }].
+ * @throws UsageError if an option is invalid, or two rows would have the same label.
+ */
+export function listQuestions(
+  variants: readonly RaftVariant[],
+  shared: QuestionOptions,
+  varied: readonly QuestionOptions[] = [{}],
+): Question[] {
+  const rows = variants.flatMap((variant) =>
+    varied.map((own) => ({
+      variant,
+      own,
+      question: createQuestion(variant, { ...shared, ...own }),
+    })),
+  );
+  // What all rows have in common is said once, and the rest in their labels.
+  const changes = rows.map(({ question }) => question.changes).reduce((a, b) => intersection(a, b));
+  const questions = rows.map(({ variant, own, question }) => {
+    const distinct = [
+      ...describeOptions(pick(own, ["scenario", "latency", "maxRounds"])),
+      ...difference(question.changes, changes),
+    ];
+    const label = [variant.name, ...distinct].join(" / ");
+    return { ...question, label, changes, isCompared: rows.length > 1 };
+  });
+  rejectDuplicate(
+    questions.map(({ label }) => label),
+    "the row",
+  );
+  return questions;
+}
+
+function listChanges(options: QuestionOptions, given: QuestionOptions): string[] {
+  const ofModel = pick(given, [...clusterOptionNames, ...scenarioOptionNames]);
+  const { tickMs, pauseTicks } = resolveTimedScenario(options);
+  const changes = describeOptions(omit(ofModel, ["scenario", ...timerOptionNames]), {
+    delay: describeRounding(options.delay, tickMs),
+    pauseTicks: describeRounding(options.pauseTicks, tickMs),
+  });
+  // The answer about a stall means nothing without its length, so that is stated even if the scenario gives it.
+  if (pauseTicks !== undefined && options.pauseTicks === undefined)
+    changes.push(`a stall of ${formatTicks(pauseTicks, tickMs)}`);
+  return [...changes, ...describeTimers(options)];
+}
+
+/** Returns " (2 ticks)" for 200ms, " (rounded up to 2 ticks of 100ms)" for 150ms, and "" for no duration. */
+function describeRounding(duration: QuestionOptions["delay"], tickMs: number): string {
+  if (!isString(duration) || duration === "sync" || duration === "async") return "";
+  const ticks = roundUpToTicks(duration, tickMs);
+  const count = formatCountWithNoun(ticks, "tick");
+  const isExact = ticks * tickMs === (parseDurationMs(duration, "ms") ?? 0);
+  return ` (${isExact ? count : `rounded up to ${count} of ${tickMs}ms`})`;
+}
+
+/** States both timers if the user has given either, because a reader may expect another value of the other. */
+function describeTimers(options: QuestionOptions): string[] {
+  if (timerOptionNames.every((name) => options[name] === undefined)) return [];
+  const scenario = resolveScenario(options.scenario ?? "rejoin");
+  const { tickMs, electionTick } = resolveTimedScenario(options);
+
+  const heartbeat = `heartbeat-interval=${tickMs}ms`;
+  const actualMs = electionTick * tickMs;
+  if (options.electionTick !== undefined)
+    return [heartbeat, `election-tick=${electionTick} (${actualMs}ms)`];
+
+  const { electionTimeout = scenario.electionTick * scenario.tickMs } = options;
+  const rounding = actualMs === electionTimeout ? "" : ` (${actualMs}ms in whole ticks)`;
+  return [heartbeat, `election-timeout=${electionTimeout}ms${rounding}`];
+}

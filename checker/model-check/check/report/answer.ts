@@ -1,0 +1,323 @@
+/** Words the first line of a screen or a page. A reader may stop there, so it names what was checked. */
+
+import { difference, union, uniq } from "es-toolkit";
+
+import { codeCoverage, unmeasuredObject } from "#checker/verdict/coverage.ts";
+import type { Answer } from "#checker/verdict/decide.ts";
+import { isAboutSafety, isViolation } from "#checker/verdict/result.ts";
+import { decideAnswer, findCulprit } from "#checker/model-check/check/culprits.ts";
+import { describeBug } from "#checker/model-check/check/known-bugs.ts";
+import { isAboutOneScenario, type Question } from "#checker/model-check/check/question.ts";
+import {
+  curesLivelock,
+  isInTable,
+  isLivelock,
+  type Result,
+  type Row,
+} from "#checker/model-check/check/result.ts";
+import { buildAskedSetup } from "#checker/model-check/check/suite/searches.ts";
+import {
+  eventuallyStableLeader,
+  noStableLeader,
+} from "#checker/core/properties/progress-properties.ts";
+import { findProgressProperty, findProperty } from "#checker/core/properties/properties.ts";
+import { matchesName } from "#checker/model-check/options/property-files.ts";
+import { resolveScenario } from "#checker/model-check/options/setup.ts";
+import { listUnsupported, type OptionalFeature } from "#model/cluster/variants/unsupported.ts";
+import { endSentence, formatList } from "#traces/util/format.ts";
+import { comparedFigures, describeComparison, findComparison } from "./comparison.ts";
+import { formatLacks } from "./differences.ts";
+import { findShownBug } from "./known-bugs.ts";
+import { nameBlamed } from "#checker/model-check/check/rollout/rollout-lines.ts";
+import { coversOneScenario } from "./table.ts";
+
+/** Returns what follows PASS, FAIL or UNKNOWN, as in "mine violates NoPanic: mn-1 panics.". */
+export function stateAnswer(row: Row): string {
+  const { question } = row;
+  const { label, named, options } = question;
+  const isOneScenario = coversOneScenario(row);
+  const subject = isOneScenario ? label : withChanges(label, question);
+  const scenario = isOneScenario ? ` in ${nameScenario([row])}` : "";
+
+  const culprit = findCulprit(row);
+  const { name, rollout } = question.variant;
+  /** Puts other words in place of a rollout's name, and keeps the options that follow it. */
+  const rename = (words: string) => words + subject.slice(name.length);
+  if (culprit !== undefined) {
+    const blamed = rollout === undefined ? subject : rename(nameBlamed(rollout, culprit));
+    const problem = `${describeOutcome(culprit)}${scenario || locate(culprit)}: ${explain(culprit)}`;
+    const ofBase = describeBaseFailure(row, culprit);
+    const cure = describeCure(row, culprit);
+    return endSentence(`${blamed} ${problem}`) + ofBase + cure + warnOfInstantMessages([row]);
+  }
+  if (isOnlyEstimated([row]) && findComparison(row) !== undefined)
+    return `${subject} ${stateDifference(row)}. No property was checked.`;
+  if (isOnlyEstimated([row]))
+    return `Estimated time until ${subject} has a stable leader${scenario}. No property was checked.`;
+
+  const asked = [...named, ...listOwnProperties(question)];
+  // A property that was only estimated, or was skipped, has not been searched for violations.
+  const checked = asked.filter(
+    (name) =>
+      !row.results.some(
+        (each) =>
+          each.property === name && (each.verdict === "estimated" || each.cause === "skipped"),
+      ),
+  );
+  const properties = checked.length > 0 ? ` of ${formatList(checked, "or")}` : "";
+  const extent = options.quick ? `${scenario} in a quick check` : scenario;
+  const skipped = rollout === undefined ? listSkipped([row]) : listSkippedInRollout(row);
+  const caveats =
+    describeUntestedPart([row]) + describeUnsupported(row) + warnOfInstantMessages([row]) + skipped;
+  if (rollout === undefined)
+    return `${subject}: no violation${properties} found${extent}.${caveats}`;
+  const way = rename(`on the way from ${rollout.from.name} to ${rollout.to.name}`);
+  return `No violation${properties} found ${way}${extent}.${caveats}`;
+}
+
+/** The base may fail in its own way from the same state, so only repeated actions allow the stronger words. */
+export function describeBaseFailure({ baseFailure, question }: Row, culprit: Result): string {
+  if (baseFailure === undefined) return "";
+  const { rollout } = question.variant;
+  const base = ` ${rollout ? `The base of ${rollout.to.name}` : "Its base"}, ${baseFailure.base},`;
+  if (baseFailure.when === "sameActions") return `${base} fails too after the same actions.`;
+  return `${base} ${isLivelock(culprit) ? "livelocks" : "fails"} there too, though perhaps in another way.`;
+}
+
+/** A change that fails elsewhere may still have done what it was meant to. An unsafe one is of no use. */
+function describeCure(row: Row, culprit: Result): string {
+  if (!curesLivelock(row) || isInTable(culprit.search) || isAboutSafety(culprit)) return "";
+  return ` In rejoin, ${row.question.variant.name} does cure the livelock of its base.`;
+}
+
+/** The line "Undecided" says which part. */
+function describeUntestedPart(rows: readonly Row[]): string {
+  const names = rows
+    .filter(({ results }) => results.some(isUntestedPart))
+    .map(({ question }) => question.variant.rollout?.to.name ?? question.variant.name);
+  if (names.length === 0) return "";
+  return ` Only a part of ${rows.length === 1 ? "the change" : formatList(uniq(names))} was tested.`;
+}
+
+const isUntestedPart = (result: Result): boolean =>
+  result.property === codeCoverage &&
+  result.verdict === "not checked" &&
+  result.reason !== unmeasuredObject;
+
+/** Says what a PASS has left out, as in " It declares no reads, so those were not tried.". */
+function describeUnsupported({ question }: Row): string {
+  const { rules, rollout } = question.variant;
+  if (rollout === undefined) return describeDeclaration("It", listUnsupported(rules), "");
+
+  // The new variant is also checked alone, with all the features that it has.
+  const ofNew = listUnsupported(rollout.to.rules);
+  const onlyOfOld = difference(listUnsupported(rules), ofNew);
+  return (
+    describeDeclaration(rollout.to.name, ofNew, "") +
+    describeDeclaration(rollout.from.name, onlyOfOld, " in a mixture")
+  );
+}
+
+function describeDeclaration(
+  subject: string,
+  features: readonly OptionalFeature[],
+  where: string,
+): string {
+  if (features.length === 0) return "";
+  const sentence = ` ${subject} declares ${formatLacks(features)}, so those were not tried${where}`;
+  // The model has an applied index only where it tracks the membership.
+  return features.includes("membership")
+    ? `${sentence}, nor was a cluster that applies entries late.`
+    : `${sentence}.`;
+}
+
+/** One row of several has no line for its comparison, so its answer gives the figures. */
+function stateDifference(row: Row): string {
+  const { status, text } = describeComparison(findComparison(row)!);
+  const { name } = row.question.variant.base!;
+  const finding =
+    status === "worse"
+      ? `is worse than ${name} in some cases`
+      : `was not found to be worse than ${name} in ${comparedFigures}`;
+  return row.question.isCompared && status === "worse" ? `${finding}: ${text}` : finding;
+}
+
+/**
+ * Returns the first line of a screen or a page. It has an answer unless it states a finding, as a comparison
+ * of one scenario and an estimate do.
+ */
+export function stateHeadline(rows: readonly Row[]): { answer?: Answer; text: string } {
+  const answer = decideAnswer(...rows);
+  if (rows.length > 1) {
+    if (isOnlyEstimated(rows) && rows.every(findComparison))
+      return { text: "Each change was compared with its base." };
+    if (!rows.every(coversOneScenario)) return { answer, text: countAnswers(rows) };
+    // Whether there is an answer depends on the options, and not on which searches the suite happens to have.
+    const isFinding =
+      isOnlyEstimated(rows) || rows.every(({ question }) => isAboutOneScenario(question));
+    return { ...(!isFinding && { answer }), text: stateComparison(rows) };
+  }
+  const text = stateAnswer(rows[0]!);
+  return isOnlyEstimated(rows) ? { text } : { answer, text };
+}
+
+/** Sums up several suites, as in "1 of 2 variants violates a property.". */
+function countAnswers(rows: readonly Row[]): string {
+  const areVariants = rows.every(({ question }) => question.label === question.variant.name);
+  const all = `${rows.length} ${areVariants ? "variants" : "rows"}`;
+  const answer = decideAnswer(...rows);
+  const count = rows.filter((row) => decideAnswer(row) === answer).length;
+  switch (answer) {
+    case "fail":
+      return `${count} of ${all} ${count === 1 ? "violates" : "violate"} a property.`;
+    case "unknown":
+      return `${count} of ${all} ${count === 1 ? "is" : "are"} undecided.`;
+    case "pass":
+      return `Each of ${all} passes its check.`;
+  }
+}
+
+/** Like {@link stateAnswer}, but for one suite of several. No counterexample follows, so it names a known bug. */
+export function stateRowAnswer(row: Row): string {
+  const bug = findShownBug(row);
+  if (bug === undefined) return stateAnswer(row);
+  return `${withChanges(row.question.label, row.question)} ${describeBug(bug)}.`;
+}
+
+/** Returns the finding of a comparison, as in "In the scenario rejoin, only etcd-3.5 always elects …". */
+export function stateComparison(rows: readonly Row[]): string {
+  const scenario = nameScenario(rows);
+  if (isOnlyEstimated(rows)) return `Estimated time until a leader is stable in ${scenario}.`;
+  const listed = uniq(rows.flatMap(({ question }) => listOwnProperties(question)));
+  const only = listed.length > 0 ? ` The scenario asks only for ${formatList(listed)}.` : "";
+  return `In ${scenario}, ${compareRows(rows)}.${only}${describeUntestedPart(rows)}${warnOfInstantMessages(rows)}${listSkipped(rows)}`;
+}
+
+/** A scenario may list its own properties, and then nothing is known about the others. */
+const listOwnProperties = ({ named, options }: Question): readonly string[] =>
+  named.length > 0 ? [] : (resolveScenario(options.scenario ?? "rejoin").properties ?? []);
+
+function compareRows(rows: readonly Row[]): string {
+  const listLabels = (some: readonly Row[]) =>
+    formatList(some.map(({ question }) => question.label));
+
+  const stable = rows.filter(alwaysElectsLeader);
+  const livelocked = rows.filter(failsByLivelock);
+  if (
+    stable.length > 0 &&
+    livelocked.length > 0 &&
+    stable.length + livelocked.length === rows.length
+  )
+    return `only ${listLabels(stable)} always ${stable.length === 1 ? "elects" : "elect"} a stable leader`;
+
+  const byOutcome = Map.groupBy(rows, (row) => describeOutcome(findCulprit(row)));
+  const clauses = [...byOutcome].map(([outcome, alike]) => {
+    if (alike.length === rows.length) return `every row ${outcome}`;
+    return alike.length === 1
+      ? `${listLabels(alike)} ${outcome}`
+      : `each of ${listLabels(alike)} ${outcome}`;
+  });
+  return clauses.join("; ");
+}
+
+const alwaysElectsLeader = (row: Row): boolean =>
+  findCulprit(row) === undefined &&
+  row.results.some(
+    ({ property, verdict }) => property === eventuallyStableLeader.name && verdict === "holds",
+  );
+
+function failsByLivelock(row: Row): boolean {
+  const culprit = findCulprit(row);
+  return culprit !== undefined && isLivelock(culprit);
+}
+
+/** Explains a result that is not the subject of the first line, as in "mine leaves safety undecided: …". */
+export const stateProblem = (label: string, result: Result): string =>
+  endSentence(`${label} ${describeOutcome(result)}: ${explain(result)}`);
+
+function describeOutcome(culprit: Result | undefined): string {
+  if (culprit === undefined) return "passes";
+  const { property, verdict, cause } = culprit;
+  if (culprit.lacksQuorum) return "can lose its quorum";
+  if (isLivelock(culprit)) return "can livelock";
+  if (verdict === "violated") return `violates ${property}`;
+  if (cause === "suspicion") return `may violate ${property}`;
+  if (property === codeCoverage) return "has a change that was not tested";
+  if (verdict === "vacuous") return `never puts ${property} to the test`;
+  return `leaves ${isAboutSafety(culprit) ? "safety" : property} undecided`;
+}
+
+const explain = (culprit: Result): string =>
+  isLivelock(culprit) && !culprit.lacksQuorum ? noStableLeader : culprit.reason!;
+
+/** Says where the suite has met a problem. For safety, it matters only whether that state can be reached. */
+function locate(culprit: Result): string {
+  const { search, start } = culprit;
+  if (search.kind === "wholeCheck") return "";
+  if (isViolation(culprit) && isAboutSafety(culprit))
+    return search.kind === "randomStarts" ? " from a generated initial state" : "";
+  return start === undefined ? ` ${search.where}` : ` with ${start}`;
+}
+
+function nameScenario(rows: readonly Row[]): string {
+  const names = uniq(rows.map(({ question }) => findScenario(question).name));
+  const noun = names.length === 1 ? "scenario" : "scenarios";
+  return withChanges(`the ${noun} ${formatList(names)}`, rows[0]!.question);
+}
+
+/** The suite gives a module another form of rejoin if it excludes the usual one. */
+const findScenario = (question: Question) =>
+  isAboutOneScenario(question)
+    ? resolveScenario(question.options.scenario ?? "rejoin")
+    : buildAskedSetup(question).scenario;
+
+const withChanges = (text: string, { changes }: Question): string =>
+  changes.length === 0 ? text : `${text} with ${changes.join(", ")}`;
+
+/**
+ * Without this, a user's property such as "no vote is ever split" would seem to hold for Raft, and so would
+ * a time limit that one split vote exceeds.
+ */
+function warnOfInstantMessages(rows: readonly Row[]): string {
+  const results = rows
+    .filter((row) => decideAnswer(row) !== "fail")
+    .flatMap((row) => row.results)
+    .filter(({ property, bounds }) => bounds && property !== codeCoverage);
+  const ofUser = results.filter(({ property }) => !findProperty(property));
+  // The suite also tests a module's own invariants in searches that have delays.
+  if (areInstant(ofUser))
+    return " Messages were instant, so elections never overlapped. To let them, use --delay 1.";
+  const limits = results.filter(({ property }) => findProgressProperty(property)?.getLimit);
+  return areInstant(limits) ? " The time limit assumes instant messages." : "";
+}
+
+const areInstant = (results: readonly Result[]): boolean =>
+  results.length > 0 && results.every(({ bounds }) => bounds!.delay === "sync");
+
+function listSkipped(rows: readonly Row[]): string {
+  const names = nameSkipped(rows);
+  return names.length === 0 ? "" : ` Skipped: ${names.join(", ")}.`;
+}
+
+/** Only this sentence gives the reason. The lines below it say what they lack, and may still have a cost. */
+function listSkippedInRollout(row: Row): string {
+  const searched = row.results
+    .filter(({ verdict }) => verdict === "holds" || verdict === "none found")
+    .map(({ property }) => property);
+  const names = difference(nameSkipped([row]), searched);
+  return names.length === 0 ? "" : ` --skip leaves out ${formatList(names)}.`;
+}
+
+/** Names what `--skip` has left out, including the properties that presuppose those that it names. */
+function nameSkipped(rows: readonly Row[]): string[] {
+  const { skip = [] } = rows[0]!.question.options;
+  const implied = rows
+    .flatMap(({ results }) => results)
+    .filter((result) => result.cause === "skipped" && !isAboutSafety(result))
+    .map(({ property }) => property)
+    .filter((property) => !skip.some((name) => matchesName(name, property)));
+  return skip.length === 0 ? [] : union(skip, implied);
+}
+
+const isOnlyEstimated = (rows: readonly Row[]): boolean =>
+  rows.every(({ results }) => results.every(({ verdict }) => verdict === "estimated"));

@@ -1,0 +1,211 @@
+/**
+ * Saves the files of a check. Their names are fixed, so a later check replaces them:
+ *
+ *     index.html    the counterexample of a check that fails, and otherwise its results
+ *     report.json   the results, for a script
+ *     junit.xml     the results, for a CI
+ *     trace.json    the first counterexample or, without one, the way into a suspected state, or a worst case
+ *     stuck.json    the way into a state from which only lucky timeouts led out, unless that is trace.json
+ *     worse.html    a run in which a change does worse than its base, and that as a trace in worse.json
+ *
+ * A comparison adds row-2.json, row-1.html, row-1-loop-1.html and so on. Before a check begins, it empties
+ * its default directory of all these. So even if it is killed, no earlier PASS is taken for its answer.
+ */
+
+import { readdirSync } from "node:fs";
+import { basename, dirname, join } from "node:path";
+
+import { attempt, omit, uniq } from "es-toolkit";
+
+import { isViolation } from "#checker/verdict/result.ts";
+import type { Question } from "#checker/model-check/check/question.ts";
+import {
+  hasSuspectedRun,
+  sortResults,
+  type Result,
+  type Row,
+} from "#checker/model-check/check/result.ts";
+import { findCulprit } from "#checker/model-check/check/culprits.ts";
+import { eventuallyRecovers } from "#checker/core/properties/recovery.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import { sanitizeFileName, serializeQuorateDocument } from "#traces/format/write.ts";
+import { withEvents } from "#traces/render/counterexample.ts";
+import type { ReportPageOptions } from "#traces/render/trace-page.ts";
+import type { OutputFolder } from "#traces/save/output-folder.ts";
+import { isOwnFile, removeOwnFile, saveFile } from "#traces/save/save-files.ts";
+import { toSharedPath } from "#traces/util/shared-path.ts";
+import { findComparison } from "./comparison.ts";
+import { buildReport } from "./json.ts";
+import { formatJunitReport } from "./junit.ts";
+import type { SavedFiles } from "./saved-files.ts";
+
+/** The playground draws a trace. It builds on the checker, so the command passes it in. */
+type RenderTracePage = (trace: Trace, options?: ReportPageOptions) => Promise<string>;
+
+/** Every name that a check can write. */
+const checkFileName =
+  /^(index\.html|report\.json|junit\.xml|trace\.json|(row-\d+-)?(worse\.(html|json)|stuck\.json)|row-\d+\.json|row-\d+(-loop-\d+)?\.html)$/;
+
+/** Returns a path such as traces-out/etcd-3.4-vs-etcd-3.5. */
+export function nameDirectory(rows: readonly { readonly question: Question }[]): string {
+  const variants = uniq(rows.map(({ question }) => question.variant.name));
+  return join("traces-out", sanitizeFileName(variants.join("-vs-")));
+}
+
+/** Returns the first counterexample or, without one, any other trace. */
+export function selectTrace(rows: readonly Row[]): Trace | undefined {
+  const [counterexample] = rows.flatMap((row) => findCounterexample(row) ?? []);
+  if (counterexample !== undefined) return counterexample;
+
+  const traced = sortResults(rows.flatMap(({ results }) => results)).filter(({ trace }) => trace);
+  // A note on the screen speaks of a stuck run, so that matters more than the worst case of a count.
+  const preferred = traced.find(
+    (result) => isViolation(result) || result.verdict === "unknown" || hasStuckRun(result),
+  );
+  return (preferred ?? traced[0])?.trace;
+}
+
+/** Tests whether a random search has found no violation, but has met a state that only lucky timeouts ended. */
+const hasStuckRun = ({ property, cause, trace }: Result): boolean =>
+  property === eventuallyRecovers.name && cause !== "suspicion" && trace?.claim.kind === "walk";
+
+/** Returns the way into such a state. Beside a counterexample, there is no note on it. */
+export const findStuckRun = (row: Row): Trace | undefined =>
+  findCounterexample(row) ? undefined : sortResults(row.results).find(hasStuckRun)?.trace;
+
+export function findCounterexample(row: Row): Trace | undefined {
+  const culprit = findCulprit(row);
+  return culprit && isViolation(culprit) ? culprit.trace : undefined;
+}
+
+/** Returns the execution behind an answer: the counterexample, or the way into a suspected state. */
+export function findShownTrace(row: Row): Trace | undefined {
+  const culprit = findCulprit(row);
+  return culprit && hasSuspectedRun(culprit) ? culprit.trace : findCounterexample(row);
+}
+
+export const serializeTrace = (trace: Trace, directory?: string): string =>
+  serializeQuorateDocument(withEvents(trace), directory);
+
+/** @throws UsageError if the file cannot be written, or one that is not quorate's is in the way. */
+export function saveTrace(trace: Trace, path: string): SavedFiles {
+  const [directory, name] = [dirname(path), basename(path)];
+  saveFile(path, serializeTrace(trace, directory));
+  return { directory, traces: new Map([[trace, name]]) };
+}
+
+/**
+ * Saves only the page that a directory would get as index.html.
+ *
+ * @throws UsageError if the file cannot be written, or one that is not quorate's is in the way.
+ */
+export async function savePage(
+  rows: readonly Row[],
+  path: string,
+  renderTrace: RenderTracePage,
+): Promise<SavedFiles> {
+  const trace = rows.length === 1 ? findCounterexample(rows[0]!) : undefined;
+  saveFile(path, await (trace ? renderTrace(trace) : renderResults(rows, new Map())));
+  return { directory: dirname(path), page: basename(path), traces: new Map() };
+}
+
+/** @throws UsageError if a file cannot be written, or one that is not quorate's is in the way. */
+export async function saveDirectory(
+  rows: readonly Row[],
+  folder: OutputFolder,
+  renderTrace: RenderTracePage,
+  elapsedMs?: number,
+): Promise<SavedFiles> {
+  const { traces, pages } = nameFiles(rows);
+  const locateFiles = (directory: string) => ({ directory, page: "index.html", traces });
+
+  let texts = new Map<string, string>();
+  await folder.save(async (directory) => {
+    texts = await renderPages(rows, { traces, pages }, directory, renderTrace);
+    for (const [trace, name] of traces) texts.set(name, serializeTrace(trace, directory));
+    // The folder gets shared and moved, so its own report does not say where it was.
+    const report = omit(buildReport(rows, locateFiles(directory)), ["traceDirectory"]);
+    texts.set("report.json", serializeQuorateDocument(report, directory));
+    return texts.set("junit.xml", formatJunitReport(rows, elapsedMs));
+  });
+
+  const others = listCheckFiles(folder.path).filter((name) => !texts.has(name));
+  const earlier = others.filter((name) => isOwnFile(join(folder.path, name)));
+  return { ...locateFiles(folder.path), earlier };
+}
+
+/** The name of each trace's JSON and page. A trace can have either or both. */
+interface FileNames {
+  readonly traces: ReadonlyMap<Trace, string>;
+  readonly pages: ReadonlyMap<Trace, string>;
+}
+
+function nameFiles(rows: readonly Row[]): FileNames {
+  const traces = new Map<Trace, string>();
+  const main = selectTrace(rows);
+  if (main !== undefined) traces.set(main, "trace.json");
+
+  const pages = new Map<Trace, string>();
+  for (const [i, row] of rows.entries()) {
+    const stem = `row-${i + 1}`;
+    const loss = findComparison(row)?.trace;
+    if (loss !== undefined) {
+      const name = rows.length === 1 ? "worse" : `${stem}-worse`;
+      if (loss !== main) traces.set(loss, `${name}.json`);
+      pages.set(loss, `${name}.html`);
+    }
+
+    const stuck = findStuckRun(row);
+    if (stuck !== undefined && stuck !== main)
+      traces.set(stuck, rows.length === 1 ? "stuck.json" : `${stem}-stuck.json`);
+
+    const trace = findShownTrace(row);
+    if (trace === undefined) continue;
+    if (trace !== main) traces.set(trace, `${stem}.json`);
+    // A suspicion gets no page, so that index.html shows the results.
+    if (trace !== findCounterexample(row)) continue;
+    const loops = row.results.flatMap(({ picture }) => picture?.loopTraces ?? []);
+    for (const [j, loop] of loops.entries()) pages.set(loop, `${stem}-loop-${j + 1}.html`);
+    pages.set(trace, rows.length === 1 ? "index.html" : `${stem}.html`);
+  }
+  return { traces, pages };
+}
+
+async function renderPages(
+  rows: readonly Row[],
+  { traces, pages }: FileNames,
+  directory: string,
+  renderTrace: RenderTracePage,
+): Promise<Map<string, string>> {
+  const texts = new Map<string, string>();
+  for (const [trace, name] of pages) {
+    const json = traces.get(trace);
+    const jsonPath = json && toSharedPath(join(directory, json));
+    const openingStep = rows.map(findComparison).find((each) => each?.trace === trace)?.comparison!
+      .firstStep;
+    const links = name === "index.html" ? [] : [{ text: "← Results", href: "index.html" }];
+    texts.set(name, await renderTrace(trace, { jsonPath, openingStep, links }));
+  }
+  if (!texts.has("index.html")) texts.set("index.html", await renderResults(rows, pages));
+  return texts;
+}
+
+async function renderResults(rows: readonly Row[], pages: FileNames["pages"]): Promise<string> {
+  const { renderResultPage } = await import("./page.tsx");
+  return await renderResultPage(rows, pages);
+}
+
+/**
+ * Removes what earlier checks have written to a directory. Inputs and other people's files stay.
+ *
+ * @throws UsageError if a file cannot be removed.
+ */
+export function clearDirectory(directory: string): void {
+  for (const name of listCheckFiles(directory)) removeOwnFile(join(directory, name));
+}
+
+function listCheckFiles(directory: string): string[] {
+  // A directory that cannot be read is reported when the check writes to it.
+  const [, names] = attempt(() => readdirSync(directory));
+  return (names ?? []).filter((name) => checkFileName.test(name));
+}

@@ -1,0 +1,51 @@
+/**
+ * Words the results of a check for JUnit XML, with one test case for each property of each row. Its output
+ * has a line for each scope of the JSON report:
+ *
+ *     anyState: holds (proof): 3 members; a delay of up to 1 tick; …
+ *     scenario rejoin: holds (exhaustive): 3 members; instant messages; …
+ */
+
+import { compact } from "es-toolkit";
+
+import { formatResultsAsJunit, type WordedResult } from "#checker/verdict/junit.ts";
+import { isViolation } from "#checker/verdict/result.ts";
+import { findCulprit, selectForEachProperty } from "#checker/model-check/check/culprits.ts";
+import type { Result, Row } from "#checker/model-check/check/result.ts";
+import { formatCounterexample } from "#traces/render/counterexample.ts";
+import { endSentence } from "#traces/util/format.ts";
+import { describeBaseFailure } from "./answer.ts";
+import { summarizeRow } from "./json.ts";
+import type { ScopeSummary } from "./schema.ts";
+import { describeCell } from "./table.ts";
+
+export function formatJunitReport(rows: readonly Row[], elapsedMs = 0): string {
+  const groups = rows.map((row) => {
+    const { label, named } = row.question;
+    const { properties } = summarizeRow(row);
+    const results = selectForEachProperty(row.results).map((result) => ({
+      ...wordResult(result, row),
+      output: properties[result.property]!.scopes.map(describeScope).join("\n"),
+    }));
+    return { label, named, results, success: "holds" } as const;
+  });
+  return formatResultsAsJunit(groups, elapsedMs / 1000);
+}
+
+function wordResult(result: Result, row: Row): WordedResult {
+  const finding = compact([`${describeCell(result)} ${result.search.where}`, result.reason]).join(
+    ": ",
+  );
+  const isCulprit = result === findCulprit(row);
+  const ofBase = isCulprit ? describeBaseFailure(row, result) : "";
+  const message = ofBase === "" ? finding : endSentence(finding) + ofBase;
+  const events = isCulprit && isViolation(result) ? formatCounterexample(result.trace) : [];
+  const headline = `${row.question.label}, ${result.property}: ${finding}`;
+  return { ...result, message, details: compact([headline, events.join("\n")]).join("\n\n") };
+}
+
+function describeScope({ kind, scenario, verdict, basis, worst, text }: ScopeSummary): string {
+  const name = compact([kind, scenario]).join(" ");
+  const details = compact([basis, worst !== undefined && `worst case ${worst}`]).join(", ");
+  return compact([name, details === "" ? verdict : `${verdict} (${details})`, text]).join(": ");
+}

@@ -1,0 +1,252 @@
+/** Renders the results of a check as a page: its table, the recovery times, the states, and all bounds. */
+
+import { compact, partition } from "es-toolkit";
+
+import type { Verdict } from "#checker/verdict/result.ts";
+import { RecoveryPlot } from "#checker/model-check/check/figures/recovery-plot.tsx";
+import { StateSpaces } from "#checker/model-check/check/figures/state-spaces.tsx";
+import type { Row } from "#checker/model-check/check/result.ts";
+import { decideAnswer, findCulprit } from "#checker/model-check/check/culprits.ts";
+import type { StateSpace } from "#checker/core/findings/state-space.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import { Prose } from "#traces/render/html/page-helpers.tsx";
+import { renderDocument } from "#traces/render/html/page.tsx";
+import { stateHeadline, stateRowAnswer } from "./answer.ts";
+import { describeExtent, describeFigures, findComparison } from "./comparison.ts";
+import { contrastRows } from "./differences.ts";
+import {
+  describeScenarioBounds,
+  explainStar,
+  introduceDefaultScenario,
+  listDetails,
+  listNotes,
+  recommendPlainCheck,
+} from "./remarks.ts";
+import { listSearchLines } from "./search-lines.ts";
+import { coversOneScenario, describeCell, tabulate } from "./table.ts";
+
+/** The file name of each trace that has a page. */
+type Pages = ReadonlyMap<Trace, string>;
+
+export async function renderResultPage(rows: readonly Row[], pages: Pages): Promise<string> {
+  const { answer, text: headline } = stateHeadline(rows);
+  const title = answer === undefined ? headline : `${answer.toUpperCase()} · ${headline}`;
+  const figures = rows.map((row) => ({
+    label: row.question.label,
+    recovery: row.results.find(({ recovery }) => recovery)?.recovery,
+    stateSpace: linkLoops(row, pages),
+  }));
+  const remarks = compact([
+    tabulate(rows).titles.length > 0 && introduceDefaultScenario(rows),
+    ...contrastRows(rows),
+    ...rows.flatMap(listNotes),
+    rows.length > 1 && recommendPlainCheck(rows),
+    explainStar(rows.flatMap(({ results }) => results)),
+  ]);
+
+  return await renderDocument(
+    title,
+    <main class="report">
+      <h1>
+        <Prose text={title} />
+      </h1>
+      <div class="beside">
+        <section>
+          {rows.length > 1 && <Suites rows={rows} pages={pages} />}
+          <Table rows={rows} pages={pages} />
+          <p class="bounds">
+            <Prose text={describeScenarioBounds(rows).join(" ")} />
+          </p>
+          {rows.length === 1 && <SearchLines row={rows[0]!} />}
+          {remarks.map((text) => (
+            <p class="bounds">
+              <Prose text={text} />
+            </p>
+          ))}
+        </section>
+        <RecoveryPlot rows={figures} />
+      </div>
+      {rows.map((row) => (
+        <Differences row={row} pages={pages} />
+      ))}
+      <StateSpaces rows={figures} />
+      <Details rows={rows} />
+    </main>,
+  );
+}
+
+/** Returns the picture of a row's states, in which each loop names the page of its counterexample. */
+function linkLoops({ results }: Row, pages: Pages): StateSpace | undefined {
+  const { picture, verdict } = results.find((result) => result.picture) ?? {};
+  if (picture === undefined) return undefined;
+  // A picture must not claim more than the table does.
+  if (verdict !== (picture.loopTraces.length === 0 ? "holds" : "violated")) return undefined;
+  const loops = picture.stateSpace.loops.map((loop, i) => ({
+    ...loop,
+    html: pages.get(picture.loopTraces[i]!)!,
+  }));
+  return { ...picture.stateSpace, loops };
+}
+
+const cellClasses: Partial<Record<Verdict, string>> = {
+  holds: "pass",
+  violated: "fail",
+  unknown: "unknown",
+};
+
+/** Says how to read the figures of a column. */
+const legends: Readonly<Record<string, string>> = { RecoveryTime: "mean / 99%" };
+
+/** A phone has no room for the table's head, so there each cell shows this. */
+const labelCell = (title: string): string =>
+  title in legends ? `${title} (${legends[title]})` : title;
+
+function Table({ rows, pages }: { readonly rows: readonly Row[]; readonly pages: Pages }) {
+  const { titles, rows: lines } = tabulate(rows);
+  if (titles.length === 0) return null;
+  return (
+    <table class="verdicts by-property">
+      <thead>
+        <tr>
+          <th scope="col">Variant</th>
+          {titles.map((title) => (
+            <th scope="col">
+              <Prose text={title.replaceAll(/(?<=[a-z])(?=[A-Z])/g, " ")} />
+              {title in legends && <div class="bounds">{legends[title]}</div>}
+            </th>
+          ))}
+        </tr>
+      </thead>
+      <tbody>
+        {lines.map(({ label, cells }) => (
+          <tr>
+            <th scope="row">
+              <Prose text={label} />
+            </th>
+            {cells.map((result, i) => {
+              const text = result ? describeCell(result) : "-";
+              const page = result?.trace && pages.get(result.trace);
+              return (
+                <td
+                  data-title={labelCell(titles[i]!)}
+                  class={result && cellClasses[result.verdict]}
+                >
+                  {page ? <a href={page}>{text}</a> : text}
+                </td>
+              );
+            })}
+          </tr>
+        ))}
+      </tbody>
+    </table>
+  );
+}
+
+/** Gives each row that has run the suite its answer, and a line for each kind of search. */
+function Suites({ rows, pages }: { readonly rows: readonly Row[]; readonly pages: Pages }) {
+  if (rows.every(coversOneScenario)) return null;
+  const hasVerdicts = stateHeadline(rows).answer !== undefined;
+  return (
+    <>
+      {rows.map((row) => {
+        const trace = findCulprit(row)?.trace;
+        const page = trace && pages.get(trace);
+        return (
+          <>
+            <p>
+              {hasVerdicts && <strong>{decideAnswer(row).toUpperCase()}</strong>}
+              {hasVerdicts && " · "}
+              <Prose text={stateRowAnswer(row)} /> {page && <a href={page}>Counterexample</a>}
+            </p>
+            <SearchLines row={row} />
+          </>
+        );
+      })}
+    </>
+  );
+}
+
+function SearchLines({ row }: { readonly row: Row }) {
+  return (
+    <dl class="definitions">
+      {listSearchLines(row).map(({ title, status, text }) => (
+        <>
+          <dt>{title}</dt>
+          <dd>
+            <strong>{status}</strong>
+            {status && text && " · "}
+            <Prose text={text} />
+          </dd>
+        </>
+      ))}
+    </dl>
+  );
+}
+
+/** Has a row for each case in which a change differs from its base. The largest loss comes first. */
+function Differences({ row, pages }: { readonly row: Row; readonly pages: Pages }) {
+  const { comparison, trace, bounds } = findComparison(row) ?? {};
+  if (comparison === undefined || comparison.differences.length === 0) return null;
+  const ranked = partition(comparison.differences, ({ direction }) => direction === "worse").flat();
+  const byCase = Map.groupBy(
+    ranked,
+    ({ description, members }) => `If ${description} (${members} members)`,
+  );
+  const page = trace && pages.get(trace);
+  return (
+    <section>
+      <h2>
+        <Prose text={`${row.question.label} beside ${row.question.variant.base!.name}`} />
+      </h2>
+      <p class="bounds">
+        {describeExtent(comparison)}. The figures are simulated means, with a latency of{" "}
+        {bounds!.latencyMs} ms. A difference is not repeated for other sizes of the cluster, unless
+        it is twice as large there. {page && <a href={page}>A run with the largest loss</a>}
+      </p>
+      <table class="verdicts by-case">
+        <tbody>
+          {[...byCase].map(([description, differences]) => (
+            <tr>
+              <th scope="row">{description}</th>
+              <td>
+                {differences.map((each) => (
+                  <div>
+                    <span class={each.direction === "worse" ? "unknown" : "pass"}>
+                      {each.direction}
+                    </span>{" "}
+                    · {describeFigures(each)}{" "}
+                    <span class="bounds">
+                      ({each.differingRuns} of {each.runs} runs)
+                    </span>
+                  </div>
+                ))}
+              </td>
+            </tr>
+          ))}
+        </tbody>
+      </table>
+    </section>
+  );
+}
+
+function Details({ rows }: { readonly rows: readonly Row[] }) {
+  return (
+    <details>
+      <summary>All searches and their bounds</summary>
+      {rows.flatMap(listDetails).map(({ title, items }) => (
+        <>
+          <p>
+            <Prose text={title} />
+          </p>
+          <ul class="bounds">
+            {items.map((text) => (
+              <li>
+                <Prose text={text} />
+              </li>
+            ))}
+          </ul>
+        </>
+      ))}
+    </details>
+  );
+}

@@ -1,0 +1,170 @@
+/**
+ * Arranges the results of one scenario as a table. It is the same for a comparison, for one variant, and
+ * for a change beside its base:
+ *
+ *                 Safety  EventuallyStableLeader  ElectionRounds  RecoveryTime
+ *     etcd-3.4    holds   violated                unbounded       3.5 s / 8.0 s
+ *     keep-timer  holds*  holds*                  at most 4*      1.8 s / 4.1 s
+ */
+
+import { intersection, minBy, union, uniq } from "es-toolkit";
+
+import { isAboutSafety, type Verdict } from "#checker/verdict/result.ts";
+import { formatTicks } from "#checker/model-check/check/bounds.ts";
+import { isAboutOneScenario } from "#checker/model-check/check/question.ts";
+import {
+  boundsNewEntries,
+  hasUnrecoveredRuns,
+  isInTable,
+  isLivelock,
+  listScenarioResults,
+  sortResults,
+  type Result,
+  type Row,
+} from "#checker/model-check/check/result.ts";
+import type { Estimate, RecoveryTimeEstimate } from "#checker/core/findings/recovery-estimate.ts";
+import { findProgressProperty } from "#checker/core/properties/properties.ts";
+import { formatPercentage } from "./estimate.ts";
+
+export interface ResultTable {
+  readonly titles: readonly string[];
+  /** A row lacks a cell for another module's own invariant. */
+  readonly rows: readonly {
+    readonly label: string;
+    readonly cells: readonly (Result | undefined)[];
+  }[];
+}
+
+const usualTitles = ["Safety", "EventuallyStableLeader", "ElectionRounds", "EventuallyCommitted"];
+
+/** Tests whether the table is all that a row has. The suite searches some properties only in rejoin. */
+export const coversOneScenario = ({ question, results }: Row): boolean =>
+  isAboutOneScenario(question) ||
+  results.every(
+    ({ search, cause }) => isInTable(search) || search.kind === "wholeCheck" || cause === "skipped",
+  );
+
+/** A property has a column only if it was checked for some row. */
+export function tabulate(rows: readonly Row[]): ResultTable {
+  // A base is shown once, even if several changes extend it, or it is a row itself.
+  const labels = new Set(rows.map(({ question }) => question.label));
+  const lines = rows.flatMap((row) => {
+    const { label, variant, named } = row.question;
+    const ofBase = row.besideBase.filter(({ search }) => search.aside === "base");
+    const own = { label, columns: groupByTitle(listScenarioResults(row), named) };
+    if (ofBase.length === 0) return [own];
+
+    // A label is the name of its variant, followed by the options of its row.
+    const baseLabel = variant.base!.name + label.slice(variant.name.length);
+    if (labels.has(baseLabel)) return [own];
+    labels.add(baseLabel);
+    return [{ label: baseLabel, columns: groupByTitle(ofBase, named) }, own];
+  });
+
+  const checked = lines.flatMap(({ columns }) =>
+    [...columns].filter(([, cell]) => deservesColumn(cell)),
+  );
+  const present = uniq(checked.map(([title]) => title));
+  const titles = union(intersection(usualTitles, present), present);
+  return {
+    titles,
+    rows: lines.map(({ label, columns }) => ({
+      label,
+      cells: titles.map((title) => columns.get(title)),
+    })),
+  };
+}
+
+const deservesColumn = (cell: Result): boolean =>
+  cell.verdict !== "not checked" || hasUnrecoveredRuns(cell);
+
+/** The safety invariants share a column, unless the user has named single ones. */
+function groupByTitle(results: readonly Result[], named: readonly string[]): Map<string, Result> {
+  const groups = Map.groupBy(results, (result) =>
+    isAboutSafety(result) && !named.includes(result.property) ? "Safety" : result.property,
+  );
+  return new Map([...groups].map(([title, group]) => [title, mergeIntoCell(group)]));
+}
+
+/** Several properties hold together only under the assumptions and within the bounds of each. */
+function mergeIntoCell(results: readonly Result[]): Result {
+  const weakest = selectWeakest(results);
+  if (weakest.verdict !== "holds") return weakest;
+  const narrowest = results.find(boundsNewEntries) ?? weakest;
+  const assumes = uniq(results.flatMap((each) => each.assumes ?? []));
+  return assumes.length > 0 ? { ...narrowest, assumes } : narrowest;
+}
+
+const weakestFirst: readonly Verdict[] = [
+  "violated",
+  "unknown",
+  "none found",
+  "not checked",
+  "holds",
+  "estimated",
+  "vacuous",
+];
+
+/** Returns the result that stands for several on the screen. They "hold" only if none of them is open. */
+export function selectWeakest(results: readonly Result[]): Result {
+  return minBy(sortResults(results), ({ verdict, cause }) =>
+    cause === "skipped" ? weakestFirst.length : weakestFirst.indexOf(verdict),
+  )!;
+}
+
+/** Returns a text such as "holds", "none found", "at most 1" or "3.6 s / 9.7 s". */
+export function describeCell(result: Result): string {
+  const { verdict, recovery, worstCase, cause, assumes } = result;
+  if (verdict === "estimated" && recovery !== undefined) return describeRecovery(recovery);
+  if (hasUnrecoveredRuns(result)) return describeMean(recovery!);
+  if (cause === "suspicion") return "suspected";
+  if (worstCase?.value === "unbounded") return "unbounded";
+
+  const star = assumes === undefined ? "" : "*";
+  const newEntries = result.bounds?.maxNewEntries;
+  if (newEntries !== undefined)
+    return `${verdict}${star} up to ${newEntries} new ${newEntries === 1 ? "entry" : "entries"}`;
+  const campaigns = result.bounds?.searchedCampaigns;
+  if (campaigns !== undefined) return `${verdict} up to ${campaigns} election rounds`;
+
+  // A finite count beside a livelock is no worst case, and neither is that of a search which has not ended.
+  if (worstCase === undefined || isLivelock(result) || verdict === "unknown") return verdict + star;
+
+  const { value, bound, withoutCollisions } = worstCase;
+  const amount = isWorstTime(result) ? formatWorstTime(value, result) : String(value);
+  let condition = withoutCollisions ? " if no timeouts collide" : "";
+  // People copy such a time into their service objectives, so its cell has the condition too.
+  if (isWorstTime(result) && result.bounds?.delay === "sync") condition = " with instant messages";
+  if (verdict === "holds") return `at most ${amount}${star}${condition}`;
+  return `${verdict}, ${bound === "atLeast" ? "at least" : "up to"} ${amount}${condition}`;
+}
+
+export const isWorstTime = ({ property }: Result): boolean =>
+  findProgressProperty(property)?.expectation === "boundedTime";
+
+function formatWorstTime(ticks: number, { bounds }: Result): string {
+  const tickMs = bounds?.timeout?.tickMs;
+  return tickMs === undefined ? formatTicks(ticks, tickMs) : `${(ticks * tickMs) / 1000} s`;
+}
+
+function describeRecovery(estimate: RecoveryTimeEstimate): string {
+  const { atLeast, meanMs, p99Ms, distribution, tickMs } = estimate;
+  const [tail] = atLeast;
+  if (tail?.chance.value === 0) {
+    const longestMs = distribution.at(-1)![0] * tickMs;
+    return `no run took ${tail.ms / 1000} s; all ended within ${longestMs / 1000} s`;
+  }
+  if (tail !== undefined)
+    return `${formatPercentage(tail.chance)} take ${tail.ms / 1000} s or more`;
+  return `${formatSeconds(meanMs)} / ${formatSeconds(p99Ms)}`;
+}
+
+/** Returns a text such as "3.6 s". There is no mean if some runs have not recovered. */
+export function describeMean({ meanMs, distribution, unrecovered }: RecoveryTimeEstimate): string {
+  if (meanMs !== null) return formatSeconds(meanMs);
+  if (distribution.length === 0) return "no run recovered";
+  return `${formatPercentage(unrecovered)} did not recover`;
+}
+
+export const formatSeconds = (ms: Estimate | null): string =>
+  ms === null ? "unknown" : `${(ms.value / 1000).toFixed(1)} s`;

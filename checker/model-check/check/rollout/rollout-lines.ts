@@ -1,0 +1,380 @@
+/**
+ * Words what is particular to the check of a rollout: who is to blame, and a line for each question that an
+ * operator has.
+ *
+ *     Data        No committed write was lost in 450,000 random steps with faults …
+ *     Restarts    With the leader last, the whole rollout costs at most 1 election. …
+ *     Halfway     Each mixture that the search reaches keeps its leader unless something fails. …
+ *     Afterwards  The plain check of etcd-3.4+prevote finds no violation.
+ */
+
+import { compact, difference, partition, pick, sumBy, union, uniq, uniqBy } from "es-toolkit";
+
+import { isAboutSafety } from "#checker/verdict/result.ts";
+import { formatBounds, listPhrases } from "#checker/model-check/check/bounds.ts";
+import { rolloutIds } from "./restarts.ts";
+import { leftBehindId } from "./plan-rollout.ts";
+import type { Result, Row } from "#checker/model-check/check/result.ts";
+import { findPremise } from "#checker/core/properties/implications.ts";
+import { eventuallyCommitted } from "#checker/core/properties/progress-properties.ts";
+import { findProperty, safetyProperties } from "#checker/core/properties/properties.ts";
+import { listModuleInvariants } from "#checker/core/variant-steps/loaded-module.ts";
+import { healthyCondition } from "#model/cluster/faults/rolling-restart.ts";
+import { runsModule, type Rollout } from "#model/cluster/variants/variants.ts";
+import { listDifferingRules } from "#model/raft/rules.ts";
+import {
+  formatCountWithNoun,
+  formatList,
+  formatWithThousandsSeparators,
+} from "#traces/util/format.ts";
+import { removedLeaderBug } from "#checker/model-check/check/report/known-bugs.ts";
+import { selectWeakest } from "#checker/model-check/check/report/table.ts";
+
+/** Returns the subject of the first line, if a result prevents a PASS. */
+export function nameBlamed({ from, to }: Rollout, culprit: Result): string {
+  if (culprit.search.id === leftBehindId) return `After the rollout from ${from.name}, ${to.name}`;
+  if (culprit.search.kind === "alone") return `By itself, ${to.name}`;
+  if (culprit.needsNoUpgrade) return `Before any upgrade, ${from.name} alone`;
+  return `The rollout from ${from.name} to ${to.name}`;
+}
+
+type Results = readonly Result[];
+
+/** The sentences of a paragraph. Those that do not apply are empty or false. */
+type Paragraph = readonly (string | false)[];
+
+/** Returns the lines for which the check has any results. A line without a title is a further paragraph. */
+export function listRolloutLines(row: Row) {
+  return Object.entries(describers).flatMap(([title, describe]) => {
+    const results = [...row.results, ...row.besideBase].filter(
+      (each) => chooseLine(each) === title,
+    );
+    if (results.length === 0) return [];
+
+    const { verdict } = selectWeakest(results);
+    const texts = compact(describe(results, row).map((sentences) => compact(sentences).join(" ")));
+    return texts.map((text, i) => ({
+      title: i > 0 ? "" : title,
+      verdict,
+      status: "",
+      text,
+      results,
+    }));
+  });
+}
+
+const describers = {
+  Data: describeData,
+  Restarts: describeRestarts,
+  Halfway: describeHalfway,
+  Afterwards: describeAfterwards,
+  Undecided: (results: Results) => [results.map(({ reason }) => `In the whole check, ${reason}.`)],
+} satisfies Record<string, (results: Results, row: Row) => Paragraph[]>;
+
+function chooseLine(result: Result): keyof typeof describers {
+  const { search, property } = result;
+  if (search.kind === "wholeCheck") return "Undecided";
+  if (search.kind === "alone") return "Afterwards";
+  if (isFrom(result, rolloutIds.leaderLast, rolloutIds.anyOrder)) return "Restarts";
+  if (search.kind === "oneUpgrade") return "Halfway";
+  const kind = findProperty(property)?.kind;
+  return kind === "progress" || kind === "recovery" ? "Halfway" : "Data";
+}
+
+/** Tests whether a result is from one of these searches of a rolling restart, under any initial leader. */
+const isFrom = ({ search }: Result, ...ids: readonly string[]): boolean =>
+  ids.some((id) => search.id.startsWith(`${id}/`));
+
+function describeData(results: Results): Paragraph[] {
+  const sentence = report("Safety under faults is", results, (searched) => {
+    const ofWrites = searched.filter(({ property }) => property === "CommittedEntriesSurvive");
+    const claim = ofWrites.length > 0 ? "No committed write was lost" : "No violation was found";
+    const counted = uniqBy(ofWrites.length > 0 ? ofWrites : searched, ({ search }) => search.id);
+    const steps = formatWithThousandsSeparators(sumBy(counted, ({ states = 0 }) => states));
+    return `${claim} in ${steps} random steps with faults and ${formatSizes(counted)}, apart from steps that would trigger a known bug of etcd.`;
+  });
+  return [[sentence, "Formats of data are not checked."]];
+}
+
+function describeRestarts(results: Results, row: Row): Paragraph[] {
+  const select = (id: string) => withoutVoidCosts(results.filter((each) => isFrom(each, id)));
+  const leaderLast = select(rolloutIds.leaderLast);
+  const anyOrder = select(rolloutIds.anyOrder);
+
+  const withLeaderLast = report("The rollout with the leader last is", leaderLast, (searched) =>
+    compact([
+      `With the leader last, ${describeCost(searched)}.`,
+      warnOfSkippedLivelock(leaderLast),
+      `Before each restart, wait until ${healthyCondition}.`,
+      `This covers ${describeExtent(searched)}.`,
+      noteOneLeader(searched, row),
+    ]).join(" "),
+  );
+  // Only the search for progress finds out whether the operator might wait forever.
+  const checksEnd = leaderLast.some(({ property }) => findProperty(property)?.kind === "progress");
+
+  const inAnyOrder = report("Other orders are", anyOrder, (searched) =>
+    compact([
+      describeOtherOrders(searched),
+      warnOfSkippedLivelock(anyOrder),
+      noteOneLeader(searched, row),
+    ]).join(" "),
+  );
+  return [
+    [withLeaderLast, !checksEnd && "Whether the rollout can reach its end is not checked."],
+    [inAnyOrder || "Other orders are not checked."],
+  ];
+}
+
+function describeOtherOrders(searched: Results): string {
+  if (!searched.some(({ verdict }) => verdict === "none found"))
+    return `In any order, with the same waits and bounds, ${describeCost(searched)}.`;
+
+  const cost = formatWorstCost(searched);
+  const finding = cost === null ? "no violation" : `no violation, and a cost of at least ${cost}`;
+  return `The search of other orders did not finish. It found ${finding}.`;
+}
+
+function describeCost(searched: Results): string {
+  const cost = formatWorstCost(searched);
+  if (cost === null) return `no violation was found of ${nameProperties(searched)}`;
+  return `the whole rollout costs at most ${cost}`;
+}
+
+/** Returns "6 elections", or null if they were not counted. */
+function formatWorstCost(searched: Results): string | null {
+  const counts = searched.flatMap(({ property, worstCase }) =>
+    property === "ElectionRounds" && worstCase ? Number(worstCase.value) : [],
+  );
+  return counts.length === 0 ? null : formatCountWithNoun(Math.max(...counts), "election");
+}
+
+/** Tests whether a search for a worst case has run, and has met the livelock that `--skip` leaves out. */
+const hasSkippedLivelock = ({ cause, method }: Result): boolean =>
+  cause === "skipped" && method !== undefined;
+
+/** A worst case under one initial leader must not pass for that of a rollout which livelocks under another. */
+function withoutVoidCosts(results: Results): Results {
+  const unbounded = results.filter(hasSkippedLivelock).map(({ property }) => property);
+  return results.filter((each) => hasSkippedLivelock(each) || !unbounded.includes(each.property));
+}
+
+const warnOfSkippedLivelock = (results: Results) =>
+  results.some(hasSkippedLivelock) &&
+  "The restarts may livelock, so their cost has no known bound.";
+
+/** A module may treat its members differently. For built-in rules, one leader stands for all. */
+function noteOneLeader(searched: Results, { question }: Row) {
+  const leaders = uniq(searched.map(({ search }) => search.id.split("/")[1]));
+  return (
+    runsModule(question.variant) && leaders.length === 1 && "Only one initial leader was tried."
+  );
+}
+
+function describeHalfway(results: Results, row: Row): Paragraph[] {
+  const select = (...ids: string[]) => results.filter((each) => isFrom(each, ...ids));
+  const healthy = select(rolloutIds.anyMixture);
+  const withDefaultTimeout = select(rolloutIds.defaultTimeout);
+  const writes = select(rolloutIds.pairWrite, rolloutIds.firstWrite, rolloutIds.anyWrite);
+  const [recovery, livelocks] = partition(
+    results.filter(({ search }) => search.kind !== "oneUpgrade"),
+    ({ property }) => ["EventuallyRecovers", "StableLeaderReachable"].includes(property),
+  );
+
+  return [
+    [
+      report("Step-downs while nothing fails are", healthy, (searched) =>
+        describeHealthyMixtures(searched, row),
+      ),
+    ],
+    [
+      // If the first paragraph makes no claim, it has given the reason.
+      withDefaultTimeout.some(({ verdict }) => verdict !== "not checked") &&
+        report("Step-downs with etcd's default timeout are", withDefaultTimeout, (searched) =>
+          describeDefaultTimeout(searched, row),
+        ),
+      report("Writes to a healthy mixture are", writes, describeWrites),
+    ],
+    [
+      report(
+        "Livelocks after a fault are",
+        livelocks,
+        () => "No fault that was tried led to a livelock.",
+      ),
+      report("Recovery is", recovery, (searched) =>
+        searched.some(({ property }) => property === "EventuallyRecovers")
+          ? "Recovery was possible in every state tried, but its time is not checked."
+          : "A stable leader stays reachable while one member is down.",
+      ),
+    ],
+  ];
+}
+
+function describeHealthyMixtures(searched: Results, row: Row): string {
+  const names = nameProperties(searched);
+  // A module may hand over by itself, which is no step-down.
+  const keeps = runsModule(row.question.variant)
+    ? "keeps its leader, apart from handovers,"
+    : "keeps its leader";
+  const claim = names === "StepDowns:0" ? keeps : `satisfies ${names}`;
+  return compact([
+    `Each mixture that the search reaches ${claim} unless something fails.`,
+    `To reach them, it restarts ${describeRestarted(searched[0]!)}, and may transfer the leadership once.`,
+    "A crash or an early timeout can lead to other mixtures.",
+    `This covers ${describeExtent(searched)}.`,
+    noteOneLeader(searched, row),
+  ]).join(" ");
+}
+
+/** It must say what `withRollingRestart` allows before a transfer. One member stays old. */
+function describeRestarted({ bounds }: Result): string {
+  const followers = bounds!.members![0]! - 2;
+  if (followers < 1) return "any one member";
+  if (followers === 1) return "any one member and then perhaps a follower";
+  return `any one member and then up to ${followers} followers`;
+}
+
+function describeDefaultTimeout(searched: Results, row: Row): string {
+  const timeout = `etcd's default timeout of ${formatTimeouts(searched)}`;
+  if (searched.some(({ verdict }) => verdict !== "holds"))
+    return `The search with ${timeout} did not finish. It found no step-down.`;
+  return noteOneLeader(searched, row)
+    ? `The mixtures also keep their leader with ${timeout}, for which one initial leader was tried.`
+    : `The mixtures also keep their leader with ${timeout}.`;
+}
+
+function describeWrites(searched: Results): string {
+  const search = `A short search with a timeout of ${formatTimeouts(searched)}`;
+  const finished = searched.filter(({ hasReachedSize }) => !hasReachedSize);
+  // It lists the mixtures first, and may reach its size before the cluster has settled in any of them.
+  if (finished.length === 0)
+    return `${search} did not finish, so it may not have tried a write in any healthy mixture.`;
+
+  const isWide = (each: Result) => isFrom(each, rolloutIds.anyWrite);
+  if (finished.some(isWide))
+    return `${search} found no write that a healthy mixture fails to commit.`;
+  if (finished.every((each) => isFrom(each, rolloutIds.pairWrite)))
+    return `${search} found no write that a healthy mixture of two members fails to commit. The search with more members did not finish.`;
+  const rest = searched.some(isWide) ? " The search with more new members did not finish." : "";
+  return `${search} found no write that a healthy mixture with one new member fails to commit.${rest}`;
+}
+
+function describeAfterwards(results: Results, { question }: Row): Paragraph[] {
+  const { variant, options, named } = question;
+  const { name, base } = variant.rollout!.to;
+  const [leftBehind, plain] = partition(results, ({ search }) => search.id === leftBehindId);
+  const isPartial = named.length > 0 || (options.quick && base !== undefined);
+  const check = `${isPartial ? "A part of the" : "The"} plain check of ${name}`;
+  return [
+    [
+      report(`${check} is`, plain, () => `${check} finds no violation.`),
+      report(
+        "A rejoin after the rollout is",
+        leftBehind,
+        ([first]) => `No violation was found ${first!.search.where}.`,
+      ),
+    ],
+  ];
+}
+
+/**
+ * Words some results, or returns "" if there are none. It makes no claim if one of them is a problem, or if the
+ * check has ended before them.
+ *
+ * @param subject - Is followed by "undecided" or "not checked".
+ * @param describe - Words the claim of the searches that have run.
+ */
+function report(subject: string, results: Results, describe: (searched: Results) => string) {
+  if (results.length === 0) return "";
+  const { verdict, property, reason } = selectWeakest(results);
+  if (verdict === "violated") return `${property} is violated.`;
+  if (verdict === "unknown") return `${subject} undecided: ${reason}.`;
+
+  const [missing, searched] = partition(results, (each) => each.verdict === "not checked");
+  // The first line of the screen names `--skip`, so no other line repeats that reason.
+  const [skipped, unskipped] = partition(missing, ({ cause }) => cause === "skipped");
+  if (searched.length === 0 && unskipped.length === 0) return `${subject} not checked.`;
+  if (searched.length === 0 || missing.some(({ cause }) => cause === "ended"))
+    return `${subject} not checked, because ${unskipped.at(-1)!.reason}.`;
+
+  // A worst case that holds shows its premise too.
+  const premises = searched.flatMap((each) => (each.verdict === "holds" ? namePremise(each) : []));
+  const gaps = skipped.filter(({ property }) => !premises.includes(property));
+  return describe(searched) + (gaps.length > 0 ? ` It leaves out ${nameProperties(gaps)}.` : "");
+}
+
+function namePremise({ property }: Result): string[] {
+  const known = findProperty(property);
+  return compact([known && findPremise(known)?.name]);
+}
+
+/** The safety invariants share one name if all of them are there. */
+function nameProperties(results: Results): string {
+  const names = results.map(({ property }) => property);
+  const hasAll = safetyProperties.every(({ name }) => names.includes(name));
+  return formatList(
+    uniq(results.map((each) => (hasAll && isAboutSafety(each) ? "safety" : each.property))),
+  );
+}
+
+const formatSizes = (results: Results): string =>
+  formatBounds({ members: results.flatMap(({ bounds }) => bounds?.members ?? []) });
+
+/** A star refers to what the searches have assumed about a module. */
+function describeExtent(results: Results): string {
+  const star = results.some(({ assumes }) => assumes) ? "*" : "";
+  const hasWrite = results.some(({ property }) => property === eventuallyCommitted.name);
+  const writes = hasWrite ? "no client writes but that of EventuallyCommitted" : "no client writes";
+  const timeout = `an election timeout of ${formatTimeouts(results)}`;
+  const network = results.flatMap(({ bounds = {} }) =>
+    listPhrases(pick(bounds, ["delay", "order", "skew"])),
+  );
+  return `every interleaving${star} with ${formatList([formatSizes(results), timeout, ...uniq(network), writes])}`;
+}
+
+/** Returns "5 ticks". */
+function formatTimeouts(results: Results): string {
+  const ticks = uniq(results.flatMap(({ bounds }) => bounds?.timeout?.electionTick ?? []));
+  return `${formatList(ticks.map(String), "or")} ticks`;
+}
+
+/** Returns clauses for what neither the first line nor the lines above say. */
+export function listRolloutNotes({ question: { variant } }: Row): string[] {
+  if (variant.rollout === undefined) return [];
+  const { from, to } = variant.rollout;
+  const borrowed = listDifferingRules(from.rules, to.rules).map((name) =>
+    borrowedRules[name]?.({ from, to }),
+  );
+  const [ofOld, ofNew, shared] = [from, to, variant].map((each) =>
+    listModuleInvariants(each).map(({ name }) => name),
+  ) as [string[], string[], string[]];
+  const unchecked = difference(union(ofOld, ofNew), shared);
+  const losesFix =
+    from.rules.removedLeaderRead === "confirmed" && to.rules.removedLeaderRead !== "confirmed";
+  return compact([
+    unchecked.length > 0 && `no mixture was checked for ${formatList(unchecked, "or")}`,
+    ...borrowed,
+    losesFix && `unlike ${from.name}, ${to.name} ${removedLeaderBug}`,
+  ]);
+}
+
+/** For each of the `sharedRules` of build-rollout.ts, says how old members differ from the real old variant. */
+const borrowedRules: Partial<Record<string, (rollout: Rollout) => string>> = {
+  restartTicks: ({ from, to }) =>
+    `${from.name} and ${to.name} advance their timers differently after a restart, but this check lets all members do it as ${to.name} does`,
+  repeatedRead({ from, to }) {
+    const habit = readRetries[from.rules.repeatedRead ?? "newId"];
+    const { repeatedRead } = to.rules;
+    const inCheck =
+      repeatedRead === "none"
+        ? "this check lets it retry none"
+        : `this check lets it retry with ${repeatedRead === "sameId" ? "the same" : "a new"} ID`;
+    return `${from.name} ${habit}, but ${inCheck}, as ${to.name} does`;
+  },
+};
+
+const readRetries = {
+  none: "never retries a read",
+  sameId: "retries a read with the same ID",
+  newId: "retries a read with a new ID",
+};

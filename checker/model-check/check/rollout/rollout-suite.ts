@@ -1,0 +1,108 @@
+/** Lists what `check NEW --from OLD` runs on mixtures of the two variants, in tables like those of ../suite/suite.ts. */
+
+import { policies } from "#checker/model-check/check/policy.ts";
+import { memberDown, splitVotes } from "#checker/model-check/check/suite/faults/elections.ts";
+import { firstTarget, otherTargets } from "#checker/model-check/check/suite/faults/fault.ts";
+import {
+  catchesUp,
+  commits,
+  own,
+  reachable,
+  reads,
+  recovers,
+  rounds,
+  safety,
+  stable,
+  type Decider,
+  type SuiteLine,
+} from "#checker/model-check/check/suite/lines.ts";
+import {
+  loadedSample,
+  longRecovery,
+  mediumSample,
+  shortRecovery,
+  shortSample,
+  shortTimedSample,
+} from "#checker/model-check/check/suite/samples.ts";
+import {
+  generatedStarts,
+  setsTimers,
+  unless,
+  upTo,
+  type SearchLister,
+} from "#checker/model-check/check/suite/searches.ts";
+import { minServerElectionTick } from "#checker/model-check/options/timers.ts";
+import { rejoinAfterRollout } from "./plan-rollout.ts";
+import {
+  anyMixture,
+  anyMixtureWithDefaultTimeout,
+  anyOrder,
+  leaderLast,
+  writeAfterFirstRestart,
+  writeInAnyMixture,
+  writeInPair,
+} from "./restarts.ts";
+
+const { required, attempt, prerequisite } = policies;
+
+/**
+ * What is required of a rolling restart. The next restart waits until the cluster is healthy again, so all members
+ * must come to follow one leader, and have its log. A client's write would make ten times the states.
+ */
+const chain = [stable, rounds, "StepDowns", "EventuallyFollowed", catchesUp, safety];
+
+/** Two variants need not work together with a timeout that etcd refuses. */
+const generatedMixtures = (part: "first" | "rest") => generatedStarts(part, minServerElectionTick);
+
+/** The user's timers apply to every search, so this one would only repeat `anyMixture`. */
+const defaultTimeout = unless(setsTimers, upTo(2_000_000, anyMixtureWithDefaultTimeout));
+
+// These give up at a number of states.
+const firstWrite = upTo(500_000, writeAfterFirstRestart);
+const anyWrite = upTo(1_500_000, writeInAnyMixture);
+
+/**
+ * All but the first begin with only old members. The plain check of the new variant precedes them (see
+ * plan-rollout.ts). Under faults, `stable` and `commits` are required only with PreVote (see skip-reasons.ts).
+ * A healthy mixture must commit a write in any case.
+ */
+// prettier-ignore
+export const quickRolloutSuite: readonly SuiteLine[] = [
+  [rejoinAfterRollout,             [safety, stable, commits],     prerequisite],
+  [shortSample,                    [safety, reads, own],          attempt],
+  [shortRecovery,                  [recovers, stable, own],       attempt],
+  [shortTimedSample,               [reads, own],                  attempt],
+  [writeInPair,                    [commits],                     attempt],
+  [firstTarget(memberDown),        [stable, commits, reachable],  required],
+  [generatedMixtures("first"),     [stable, commits],             attempt],
+  [firstTarget(anyMixture),        ["StepDowns:0"],               required],
+  [firstTarget(leaderLast),        chain,                         required],
+  [firstTarget(firstWrite),        [commits],                     attempt],
+];
+
+// prettier-ignore
+export const rolloutSuite: readonly SuiteLine[] = [
+  ...quickRolloutSuite,
+  [mediumSample,                   [safety, reads, own],          attempt],
+  [longRecovery,                   [recovers, stable, own],       attempt],
+  [loadedSample,                   [safety, reads, own],          attempt],
+  [generatedMixtures("rest"),      [stable, commits],             attempt],
+  [firstTarget(splitVotes),        [stable],                      attempt],
+  [otherTargets(leaderLast),       chain,                         required],
+  [otherTargets(anyMixture),       ["StepDowns:0"],               required],
+  [firstTarget(anyWrite),          [commits],                     attempt],
+  [firstTarget(defaultTimeout),    ["StepDowns:0"],               attempt],
+  [firstTarget(anyOrder),          chain,                         attempt],
+];
+
+/** A user's invariant may read any term or index, so it needs the search that sees the real ones. */
+const unreducedChain: SearchLister = (question) =>
+  leaderLast(question).map((search) => ({ ...search, scope: { kind: "scenario" } }));
+
+/** No proof covers a rollout, so the chain of restarts takes the place of the proof, and of rejoin. */
+// prettier-ignore
+export const rolloutDeciders: readonly Decider[] = [
+  [leaderLast,                                     ["safety", "counter", "progress"]],
+  [unreducedChain,                                 ["user"]],
+  [anyMixture,                                     ["transfer"]],
+];

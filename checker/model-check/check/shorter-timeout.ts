@@ -1,0 +1,85 @@
+/**
+ * Tries a user's scenario that is too large to search once more, with the shortest election timeout.
+ *
+ * Each member's timer multiplies the states by the length of its timeout. So a scenario of five members that
+ * exhausts every limit with 10 ticks may take seconds with 3. That is another model, though. A violation in it
+ * is real, and is reported with that timeout. But if it has none, the user's question stays undecided.
+ */
+
+import { omit } from "es-toolkit";
+
+import { minStableElectionTick } from "#checker/model-check/methods/recovery/livelocks.ts";
+import { isJsonFile } from "#checker/core/user-files.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
+import { decideAnswer, findCulprit } from "./culprits.ts";
+import { planCheck, type Plan } from "./plan.ts";
+import { withOptions, type Question } from "./question.ts";
+import type { Row } from "./result.ts";
+import { runCheck } from "./run-plan.ts";
+import { buildAskedSetup } from "./suite/searches.ts";
+import type { Executor } from "./task.ts";
+
+/** Returns the row of the second check if that fails, and otherwise the given row, with what has held there. */
+export async function retryWithShortestTimeout(row: Row, execute: Executor): Promise<Row> {
+  const plan = isTooLarge(row) ? planRetry(row.question) : null;
+  if (plan === null) return row;
+
+  const retry = await runCheck(plan, execute);
+  if (decideAnswer(retry) === "fail") return retry;
+
+  const held = row.results
+    .filter(({ verdict }) => verdict === "unknown")
+    .map(({ property }) => property)
+    .filter((name) =>
+      retry.results.some((each) => each.property === name && each.verdict === "holds"),
+    );
+  if (held.length === 0) return row;
+  return {
+    ...row,
+    withShorterTimeout: { electionTick: plan.question.options.electionTick!, held },
+  };
+}
+
+function isTooLarge(row: Row): boolean {
+  const { scenario } = row.question.options;
+  const isUsersOwn = typeof scenario === "string" ? isJsonFile(scenario) : scenario !== undefined;
+  // The rows of a comparison must keep the same settings.
+  if (!isUsersOwn || row.question.isCompared) return false;
+
+  const culprit = findCulprit(row);
+  if (culprit?.verdict !== "unknown" || culprit.cause === "suspicion") return false;
+  return (
+    culprit.hasReachedSize === true ||
+    culprit.cause === "time" ||
+    culprit.cause === "memory" ||
+    culprit.cause === "states"
+  );
+}
+
+/** Returns null if the timeout cannot be shortened. */
+function planRetry(question: Question): Plan | null {
+  const { scenario, searchConfig } = buildAskedSetup(question);
+  const { delay, skew } = searchConfig.network;
+  // Timers that may expire at any time have no length. Members with their own would lose their proportions.
+  const hasOwnTimeouts = Object.values(scenario.memberOverrides ?? {}).some(
+    (each) => each.electionTick,
+  );
+  if (delay === "async" || skew === "async" || hasOwnTimeouts) return null;
+
+  // A timeout that can expire within one round trip would depose every leader.
+  const electionTick =
+    delay === "sync"
+      ? minStableElectionTick
+      : Math.max(minStableElectionTick, 2 * (delay + skew) + 1);
+  if (electionTick >= scenario.electionTick) return null;
+
+  try {
+    return planCheck(
+      withOptions(question, { ...omit(question.options, ["electionTimeout"]), electionTick }),
+    );
+  } catch (error) {
+    // The scenario may begin with a timer that has already run for longer.
+    if (error instanceof UsageError) return null;
+    throw error;
+  }
+}

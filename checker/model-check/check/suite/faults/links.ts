@@ -1,0 +1,95 @@
+/** The everyday faults of the network: a follower is cut off and returns, or links fail in one direction. */
+
+import { difference, without } from "es-toolkit";
+
+import { usualSize } from "#checker/model-check/check/suite/allowed-clusters.ts";
+import { upTo } from "#checker/model-check/check/suite/searches.ts";
+import { resolveScenario } from "#checker/model-check/options/setup.ts";
+import type { Scenario } from "#model/cluster/scenarios/scenarios.ts";
+import { quorumSize } from "#model/raft/quorum.ts";
+import {
+  createScenario,
+  forEachTarget,
+  logWithWrite,
+  searchFirstAllowed,
+  second,
+  underLeader,
+  type MemberNames,
+} from "./fault.ts";
+
+// A follower is cut off or restarts, and returns
+
+/** A module may hand the leadership to the target first, and a leader that is cut off is rightly deposed. */
+export const followerReturns = forEachTarget(second, (target, members, { variant }) => ({
+  id: `follower-returns/${target}`,
+  where: `if the follower ${target} drops out and returns`,
+  starts: listPartitions(target, members).map((start) =>
+    variant.rules.module === undefined ? start : { ...start, sparesLeaders: true },
+  ),
+  isLarge: true,
+}));
+
+/** Without PreVote, elections follow the return, so only a smaller model can be searched to the end. */
+export const followerDisrupts = forEachTarget(second, (target, members) => ({
+  id: `follower-returns/${target}`,
+  where: `if the follower ${target} drops out and returns`,
+  starts: listPartitions(target, members).map((start) => ({
+    ...start,
+    electionTick: 3,
+    budgets: { ...start.budgets, crashes: 0, restarts: 0 },
+  })),
+  isLarge: true,
+}));
+
+function listPartitions(target: string, members: MemberNames): Scenario[] {
+  const description = `A healthy cluster in which ${target} may be partitioned, campaign, crash, restart and rejoin.`;
+  const starts = without(members, target).map((leader) =>
+    createScenario(
+      { name: `partition-under-${leader}`, description, extends: "partition", targets: [target] },
+      members,
+      (name) => underLeader(leader, name),
+    ),
+  );
+  const isBuiltIn = target === second && members.length === usualSize;
+  return isBuiltIn ? [resolveScenario("partition"), ...starts] : starts;
+}
+
+// Links fail in one direction
+
+/**
+ * The followers still get the leader's heartbeats, so nobody replaces it unless it resigns. Four members
+ * are the fewest with which it hears a follower, and yet has no majority. A leader that stays shows within a
+ * few hundred states. After it resigns, elections may go on forever.
+ */
+export const deafLeader = upTo(20_000, (question) =>
+  searchFirstAllowed(question, [4, 3], (members) => ({
+    id: "deaf-leader",
+    where: "if the leader hears only a minority",
+    starts: members.map((leader) => createDeafLeader(leader, members)),
+    isLarge: true,
+  })),
+);
+
+function createDeafLeader(leader: string, members: MemberNames): Scenario {
+  // With the leader, those that it hears are one short of a majority. To save states, few others run.
+  const majority = quorumSize(members.length);
+  const followers = without(members, leader);
+  const heard = followers.slice(0, majority - 2);
+  const down = followers.slice(Math.max(majority, usualSize) - 1);
+  const broken = difference(followers, [...heard, ...down]).map((name) => `${name}->${leader}`);
+
+  // An idle leader may rightly go to sleep, so this one has a write to commit.
+  const description =
+    "A leader with an uncommitted write reaches a majority, but hears only a minority.";
+  return createScenario(
+    { name: "deaf-leader", description, electionTick: 3, broken },
+    members,
+    (name) => {
+      if (down.includes(name)) return { condition: "down" };
+      const hasWrite = name === leader || heard.includes(name);
+      return hasWrite
+        ? { ...underLeader(leader, name), log: logWithWrite }
+        : underLeader(leader, name);
+    },
+  );
+}

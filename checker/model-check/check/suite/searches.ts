@@ -1,0 +1,576 @@
+/**
+ * Defines the searches that suite.ts names. A *search* is a set of executions, such as all those of one
+ * scenario, or a million random steps. Each entry here is a function of the question, which returns no
+ * search if it does not apply, and several if it has several cases.
+ */
+
+import { difference, negate, omit, pick, range } from "es-toolkit";
+
+import { withoutStateSpaceReductions } from "#checker/core/exhaustive/reductions.ts";
+import {
+  computeMaxProvedDelay,
+  countHopsToEndSplitVote,
+} from "#checker/model-check/methods/proofs/any-state/applicability.ts";
+import { minStableElectionTick } from "#checker/model-check/methods/recovery/livelocks.ts";
+import { usualRecoverySteps } from "#checker/model-check/methods/recovery/trap-search.ts";
+import { usualSafetySteps } from "#checker/model-check/methods/sampling/safety-sample.ts";
+import type { SampleScope, Sampling } from "#checker/model-check/methods/scopes.ts";
+import {
+  modelOptionNames,
+  timerOptionNames,
+  type ModelOptions,
+} from "#checker/model-check/options/schema.ts";
+import {
+  buildModel,
+  resolveModelOptions,
+  resolveScenario,
+} from "#checker/model-check/options/setup.ts";
+import { minServerElectionTick, withTimers } from "#checker/model-check/options/timers.ts";
+import {
+  defaultSearchConfig,
+  getMaxMessageDelayTicks,
+  overrideSearchConfig,
+  type NetworkModel,
+} from "#model/cluster/config.ts";
+import { listBudgets } from "#model/cluster/scenarios/budgets.ts";
+import { initialStatesByScenario } from "#model/cluster/scenarios/built-in-states.ts";
+import {
+  scenarioHasLateApplication,
+  scenarioNames,
+  type ScenarioName,
+} from "#model/cluster/scenarios/scenarios.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import { findDeclaredTiming } from "#model/cluster/timers/timing.ts";
+import { mayLoseWrites } from "#model/raft/disk.ts";
+import { isJsonEqual } from "#traces/util/json-diff.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
+import {
+  allowsSize,
+  selectAllowedSetup,
+  selectArrangement,
+  selectSampledSizes,
+} from "./allowed-clusters.ts";
+import type { SkipReason } from "#checker/verdict/decide-verdict.ts";
+import { isAboutOneScenario, type Question } from "#checker/model-check/check/question.ts";
+import type { SearchName } from "#checker/model-check/check/result.ts";
+import type { Task } from "#checker/model-check/check/task.ts";
+
+export interface Search extends Pick<
+  Task,
+  "scope" | "setup" | "maxStates" | "tolerates" | "unlessProved"
+> {
+  readonly name: SearchName;
+  readonly progressOptions?: Task["progressOptions"];
+  /** Why nothing can be asked of this variant here. */
+  readonly skipReason?: SkipReason;
+  /** Whether a user's invariant is checked here even if the network exceeds the module's `timing`. */
+  readonly mayExceedTiming?: true;
+}
+
+export type SearchLister = (question: Question) => Search[];
+
+/** Limits searches to some questions. */
+export const when =
+  (applies: (question: Question) => boolean, searches: SearchLister): SearchLister =>
+  (question) =>
+    applies(question) ? searches(question) : [];
+
+export const unless: typeof when = (applies, searches) => when(negate(applies), searches);
+
+/** Makes searches give up at a number of states. */
+export const upTo =
+  (maxStates: number, searches: SearchLister): SearchLister =>
+  (question) =>
+    searches(question).map((search) => ({ ...search, maxStates }));
+
+export const withSkipReason = (
+  search: Search,
+  kind: SkipReason["kind"],
+  reason: string,
+): Search => ({
+  ...search,
+  skipReason: { kind, reason },
+});
+
+/** The distance between the seeds of two parts of a sample. Nine of them fit between two streams. */
+const partSpacing = 10_007;
+
+/** Splits a sample into independent tasks of equal size, so that several threads can share it. */
+export const inParts =
+  (count: number, searches: SearchLister): SearchLister =>
+  (question) =>
+    searches(question).flatMap(({ name, scope, ...search }) => {
+      const { seed, effort } = scope as SampleScope;
+      return range(count).map((i) => ({
+        ...search,
+        name: { ...name, id: `${name.id}/${i + 1}` },
+        scope: { ...scope, seed: (seed + partSpacing * i) % 2 ** 31, effort: effort / count },
+      }));
+    });
+
+/** Repeats searches for the built-in variant that a change extends. */
+export const ofBase =
+  (searches: SearchLister): SearchLister =>
+  (question) =>
+    searches(question).map((search) => ({
+      ...search,
+      setup: { ...search.setup, variant: question.variant.base! },
+      name: { ...search.name, aside: "base", id: `base/${search.name.id}` },
+    }));
+
+// Models
+
+/**
+ * Builds the user's scenario with all of the user's options, or else rejoin in a form that a module allows.
+ *
+ * @throws UsageError if an option does not fit the scenario, or has no effect in it.
+ */
+export function buildAskedSetup(question: Question, defaults: ModelOptions = {}): ModelSetup {
+  const { variant } = question;
+  const options = { ...defaults, ...pick(question.options, modelOptionNames) };
+  if (isAboutOneScenario(question))
+    return selectArrangement(resolveModelOptions(variant, options), options.scenario);
+  return selectAllowedSetup(question, (members) =>
+    resolveModelOptions(variant, { ...options, members }),
+  );
+}
+
+/** Builds a model of the suite, with the size and the timers that the user has given. */
+export function buildSuiteSetup(question: Question, defaults: ModelOptions): ModelSetup {
+  const size = pick(question.options, ["members"]);
+  return buildModel(question.variant, { ...defaults, ...size, ...resolveTimers(question) });
+}
+
+/** The same, but in a form that a module allows. */
+function buildAllowedSetup(
+  question: Question,
+  defaults: Omit<ModelOptions, "scenario"> & { scenario: ScenarioName },
+): ModelSetup {
+  const { minMembers } = initialStatesByScenario[defaults.scenario];
+  return selectAllowedSetup(question, (members) =>
+    buildSuiteSetup(question, { ...defaults, members: Math.max(members, minMembers) }),
+  );
+}
+
+/** Scenarios differ in their timers. So if the user sets one, every scenario of the suite gets both. */
+function resolveTimers(question: Question): ModelOptions {
+  if (!setsTimers(question)) return {};
+  const { electionTick, tickMs } = withTimers(resolveScenario("rejoin"), question.options);
+  if (electionTick < minStableElectionTick && !asksOnlyInvariants(question))
+    throw new UsageError(
+      `the suite needs an election timeout of at least ${minStableElectionTick} ticks, because etcd itself can livelock with ${electionTick}. To try it, add --scenario rejoin.`,
+    );
+  return { electionTick, heartbeatInterval: tickMs };
+}
+
+/** No livelock can violate those. */
+function asksOnlyInvariants({ named, customProperties }: Question): boolean {
+  const ofUser = customProperties.filter(({ kind }) => kind === "user").map(({ name }) => name);
+  return named.length > 0 && named.every((name) => name === "safety" || ofUser.includes(name));
+}
+
+export const setsTimers = ({ options }: Question): boolean =>
+  timerOptionNames.some((name) => options[name] !== undefined);
+
+// Every interleaving of one scenario
+
+/** The suite gives up on a scenario at this size. etcd needs about 30,000 states in rejoin. */
+const usualMaxStates = 1_000_000;
+
+/** With more than five members, a module's states are so costly that the usual number takes many minutes. */
+const chooseMaxStates = ({ variant, scenario }: ModelSetup): number =>
+  variant.rules.module !== undefined && scenario.members > 5 ? usualMaxStates / 5 : usualMaxStates;
+
+function searchOf(setup: ModelSetup): Search[] {
+  const id = setup.scenario.name;
+  const name = { kind: "scenario", id, where: `in the scenario ${id}` } as const;
+  const maxStates = chooseMaxStates(setup);
+  return [{ name, scope: { kind: "scenario" }, setup, maxStates, mayExceedTiming: true }];
+}
+
+const belowTable = (searches: Search[]): Search[] =>
+  searches.map((search) => ({ ...search, name: { ...search.name, aside: "otherScenario" } }));
+
+/** The scenario that the user has named, or else rejoin. */
+export const scenario: SearchLister = (question) => searchOf(buildAskedSetup(question));
+
+/** The same, with the user's bound on logs. With a delay, safety may have to be proved. */
+export const scenarioForSafety: SearchLister = (question) => {
+  const { maxEntries: maxNewEntries } = question.options;
+  const searches = scenario(question);
+  if (maxNewEntries === undefined) return searches;
+  return searches.map((search) => ({ ...search, scope: { kind: "scenario", maxNewEntries } }));
+};
+
+/**
+ * The same, but within the skew and the delay that a module declares, as one with a lease does.
+ *
+ * @param usualName - The scenario to search if the check is not about one.
+ */
+export const scenarioWithinTiming =
+  (usualName: string): SearchLister =>
+  (question) => {
+    const name = isAboutOneScenario(question) ? "rejoin" : usualName;
+    const defaults: ModelOptions = { scenario: name, ...findTiming(question) };
+    // `network` is another way to give the delay.
+    const setup = buildAskedSetup(
+      question,
+      question.options.network ? omit(defaults, ["delay"]) : defaults,
+    );
+    return name === "rejoin" ? searchOf(setup) : belowTable(searchOf(setup));
+  };
+
+/**
+ * Some built-in scenarios have a timeout that etcd refuses, to keep the search for safety small. etcd
+ * itself can livelock with that, so progress gets one that outlasts a round trip.
+ */
+export const scenarioForProgress: SearchLister = (question) => {
+  const setup = buildAskedSetup(question);
+  const { electionTick, memberOverrides = {} } = setup.scenario;
+  const { network } = setup.searchConfig;
+  const delay = getMaxMessageDelayTicks(network);
+  const isBuiltIn = scenarioNames.some((name) => name === question.options.scenario);
+  const isChosen =
+    setsTimers(question) ||
+    Object.values(memberOverrides).some((own) => own.electionTick !== undefined);
+  if (!isBuiltIn || isChosen || electionTick >= minServerElectionTick) return searchOf(setup);
+  if (delay === null || network.skew === "async") return searchOf(setup);
+
+  const hops = network.delay === "sync" ? 2 : countHopsToEndSplitVote(setup.scenario.members);
+  const longEnough = Math.max(electionTick, hops * (delay + network.skew) + 1);
+  return searchOf({
+    ...setup,
+    scenario: { ...setup.scenario, electionTick: longEnough },
+  });
+};
+
+/** Ends the ID of a search from {@link withInstantMessages}. */
+export const instantSuffix = "/instant";
+
+/** Removes the delay from a scenario's searches. There are none if its other options are invalid without one. */
+export const withInstantMessages =
+  (listSearches: SearchLister): SearchLister =>
+  (question) => {
+    const options = {
+      ...omit(question.options, ["network", "maxEntries", "fairTimeouts"]),
+      delay: "sync",
+    } as const;
+    try {
+      return listSearches({ ...question, options }).map(({ name, ...search }) => {
+        const where = `${name.where} with instant messages`;
+        return { ...search, name: { ...name, id: name.id + instantSuffix, where } };
+      });
+    } catch (error) {
+      if (error instanceof UsageError) return [];
+      throw error;
+    }
+  };
+
+export const builtIn =
+  (name: ScenarioName): SearchLister =>
+  (question) =>
+    belowTable(searchOf(buildAllowedSetup(question, { scenario: name })));
+
+export const shortRejoinName = "rejoin-2-behind";
+
+/**
+ * A change may catch up one entry at a time. In rejoin, a write would wait for a thousand of them. So this
+ * scenario gives the table of a change its column EventuallyCommitted.
+ */
+export const shortRejoin: SearchLister = (question) =>
+  searchOf(buildAskedSetup(question, { scenario: shortRejoinName }));
+
+/** The same, as a fallback for rejoin itself. */
+export const shortRejoinFallback: SearchLister = (question) => {
+  const [{ name }] = scenario(question) as [Search];
+  return shortRejoin(question).map((search) => ({ ...search, unlessProved: name.id }));
+};
+
+// Proofs
+
+export const proofIds = { anyState: "any-state", anyNetwork: "any-network" } as const;
+
+/** Every state, under the largest delay that the proof of a stable leader covers. */
+export const anyState: SearchLister = (question) => {
+  const setup = buildSuiteSetup(question, { scenario: "rejoin" });
+  const delay = Math.max(0, computeMaxProvedDelay(setup.scenario, 1));
+  const searchConfig = overrideSearchConfig(setup.searchConfig, { delay });
+  const name = { kind: "anyState", id: proofIds.anyState, where: "from any state" } as const;
+  const scope = { kind: "anyState" } as const;
+  return [{ name, scope, setup: { ...setup, searchConfig }, maxStates: usualMaxStates }];
+};
+
+/**
+ * Any network, while the logs are short. Two entries expose the bug in Figure 8 of the Raft paper.
+ *
+ * @param maxStates - The size at which the proof gives up. With three members, etcd needs 379 states.
+ */
+export const anyNetwork =
+  (maxStates?: number): SearchLister =>
+  (question) => {
+    const setup = selectAllowedSetup(question, (members) =>
+      buildEmptyCluster(question, { members }),
+    );
+    const { maxEntries = setup.scenario.members < 7 ? 2 : 1, seed = 1 } = question.options;
+    const electionTicks = selectElectionTicks(question, usualElectionTicks);
+    // A lease's counters multiply the proof's work, and it is then rejected for never running a read.
+    const maxProofStates = maxStates && findTiming(question) ? 0 : maxStates;
+    const size = { maxEntries, ...(maxProofStates !== undefined && { maxProofStates }) };
+    const scope = { kind: "anyNetwork", ...size, electionTicks, seed, effort: 1 } as const;
+    const name = { kind: "anyNetwork", id: proofIds.anyNetwork, where: "on any network" } as const;
+    return [{ name, scope, setup }];
+  };
+
+// Samples
+
+interface Sample extends Pick<Sampling, "loadShare" | "handsOver"> {
+  readonly steps: number;
+  /** Samples that differ in this number draw different executions. */
+  readonly stream: number;
+  /** The numbers of members, of which each execution draws one. Repeat one to make it likelier. */
+  readonly sizes?: readonly number[];
+}
+
+/** Random steps with every kind of fault and request, on any network. */
+export const randomFaults =
+  (sample: Sample): SearchLister =>
+  (question) => {
+    let setup = buildEmptyCluster(question);
+    // A sample draws power losses only if their budget is not 0, and every other fault regardless.
+    if (mayLoseWrites(question.variant.rules)) {
+      const budgets = { ...setup.scenario.budgets, powerLosses: 1 };
+      setup = { ...setup, scenario: { ...setup.scenario, budgets } };
+    }
+    const scope = drawSample(question, sample, usualSafetySteps);
+    return [
+      { name: nameSample(`random-faults/${sample.stream}`, "under random faults"), scope, setup },
+    ];
+  };
+
+/** Even a correct lease fails on a frozen clock, so these steps keep the `timing` that a module declares. */
+export const timedFaults =
+  (sample: Sample): SearchLister =>
+  (question) => {
+    const timing = findTiming(question);
+    if (timing === undefined) return [];
+    const [{ scope, setup }] = randomFaults(sample)(question) as [Search];
+    const electionTicks = selectElectionTicks(question, listTimedElectionTicks(question));
+    return [
+      {
+        name: nameSample(`timed-faults/${sample.stream}`, "under random faults within its timing"),
+        scope: { ...(scope as SampleScope), electionTicks, isTimed: true },
+        setup: { ...setup, searchConfig: overrideSearchConfig(setup.searchConfig, timing) },
+      },
+    ];
+  };
+
+/** Random faults that then stop, after which the cluster must be able to recover. */
+export const faultsThenRecovery =
+  (sample: Sample): SearchLister =>
+  (question) => {
+    const scope = {
+      ...drawSample(question, sample, usualRecoverySteps),
+      stopsFaults: true,
+    } as const;
+    return [
+      {
+        name: nameSample(`after-faults/${sample.stream}`, "after random faults"),
+        scope,
+        setup: buildEmptyCluster(question),
+      },
+    ];
+  };
+
+/**
+ * The same in a cluster of one, which a module can tell from a sole voter with other members. If that size is ruled
+ * out, its steps go to the others.
+ */
+export const recoveryOfOne =
+  (sample: Sample): SearchLister =>
+  (question) => {
+    const { variant, options } = question;
+    const searches = faultsThenRecovery(sample)(question);
+    if (options.members !== undefined || !allowsSize(variant, 1)) return searches;
+    return searches.map(({ scope, ...search }) => ({
+      ...search,
+      scope: { ...(scope as SampleScope), sizes: [1] },
+    }));
+  };
+
+/** One run of a built-in scenario, until the follower that it begins with has caught up. */
+export const catchUpIn =
+  (scenario: ScenarioName): SearchLister =>
+  (question) => {
+    const setup = buildAllowedSetup(question, { scenario });
+    const where = `in one run of the scenario ${setup.scenario.name}`;
+    return [runUntilCaughtUp(question, setup, { id: scenario, where })];
+  };
+
+/** The same for any initial state. */
+export function runUntilCaughtUp(
+  question: Question,
+  setup: ModelSetup,
+  { id, where }: Pick<SearchName, "id" | "where">,
+): Search {
+  const electionTicks = selectElectionTicks(question, [minStableElectionTick]);
+  const scope = { kind: "catchUp", seed: question.options.seed ?? 1, electionTicks } as const;
+  return { name: nameSample(`catch-up/${id}`, where), scope, setup: withAnyNetwork(setup) };
+}
+
+/** Small clusters in unusual initial states: the most promising ones, or all others. */
+export const generatedStarts =
+  (part: "first" | "rest", electionTick = minStableElectionTick): SearchLister =>
+  (question) => {
+    const { seed = 1 } = question.options;
+    const sizes = selectSampledSizes(question, [3, 2, 4, 5]);
+    const size = sizes.length === 1 && { members: sizes[0]! };
+    const scope = { kind: "starts", ...size, part, seed, effort: 1 } as const;
+    const setup = buildSuiteSetup(question, { electionTick });
+    const where = "from generated initial states";
+    return [
+      { name: { kind: "randomStarts", id: `generated-starts/${part}`, where }, scope, setup },
+    ];
+  };
+
+const nameSample = (id: string, where: string): SearchName => ({ kind: "randomFaults", id, where });
+
+/** The distance between the seeds of two streams. */
+const streamSpacing = 100_003;
+
+/** Short timeouts allow more elections per step, and 10 ticks is etcd's default. */
+const usualElectionTicks = [2, 2, 2, 2, 3, 4, 5, 10];
+
+function drawSample(
+  question: Question,
+  { steps, stream, ...sample }: Sample,
+  usualSteps: number,
+): SampleScope {
+  const { seed = 1 } = question.options;
+  const preferredSizes = sample.sizes ?? [3, 3, 3, 4, 5, 5];
+  // The timeouts of the timed sample may reach code that the usual ones do not.
+  const longer = difference(listTimedElectionTicks(question), usualElectionTicks);
+  return {
+    ...sample,
+    kind: "sample",
+    sizes: selectSampledSizes(question, preferredSizes),
+    seed: (seed + streamSpacing * stream) % 2 ** 31,
+    electionTicks: selectElectionTicks(question, [...usualElectionTicks, ...longer]),
+    effort: steps / usualSteps,
+  };
+}
+
+/** Skew and delay can each take twice their bound off a lease, so a shorter timeout leaves none. */
+function listTimedElectionTicks({ variant }: Question): number[] {
+  const timing = findDeclaredTiming(variant.rules);
+  if (timing === undefined) return [];
+  const margin = 2 * (timing.skew + (timing.delay ?? 0));
+  return [margin + 1, margin + 2, margin + 3, 2 * margin + 1, 10];
+}
+
+function selectElectionTicks(question: Question, usual: readonly number[]): readonly number[] {
+  const { electionTick } = resolveTimers(question);
+  return electionTick === undefined ? usual : [electionTick];
+}
+
+function findTiming({ variant }: Question): Pick<NetworkModel, "skew" | "delay"> | undefined {
+  const timing = findDeclaredTiming(variant.rules);
+  return timing && { skew: timing.skew, delay: timing.delay ?? "async" };
+}
+
+/** Returns the model in which samples and proofs record their counterexamples. */
+const buildEmptyCluster = (question: Question, defaults: ModelOptions = {}): ModelSetup =>
+  withAnyNetwork(buildSuiteSetup(question, { ...defaults, scenario: "bootstrap" }));
+
+/** Returns a model that can repeat any random execution. */
+function withAnyNetwork(setup: ModelSetup): ModelSetup {
+  const network = { delay: "async", skew: "async", order: "any" } as const;
+  const searchConfig = overrideSearchConfig(setup.searchConfig, network);
+  return { ...setup, searchConfig: withoutStateSpaceReductions(searchConfig) };
+}
+
+// Simulation
+
+/** The mean one-way latency, as between the data centers of one region. */
+const usualLatencyMs = 10;
+
+/** A simulation stores each state of a member once. A cluster that never settles has ever new ones. */
+const maxSimulatedStates = 300_000;
+
+/** Random timeouts and latencies in the user's scenario. A table needs only a part of the usual `size`. */
+export const simulation =
+  (size: number): SearchLister =>
+  (question) => {
+    const { latency: latencyMs = usualLatencyMs, seed = 1, effort = 1 } = question.options;
+    const setup = buildAskedSetup(question);
+    // In a plain check, more effort goes into the search for bugs, which many workers can share.
+    const isPlain = !isAboutOneScenario(question) && question.named.length === 0;
+    const scope = {
+      kind: "latency",
+      latencyMs,
+      seed,
+      effort: isPlain ? size : size * effort,
+    } as const;
+    const where = `in a simulation of ${setup.scenario.name}`;
+    const name = {
+      kind: "simulation",
+      id: "simulation",
+      where,
+      scenario: setup.scenario.name,
+    } as const;
+    const search = { name, scope, setup, maxStates: maxSimulatedStates };
+    if (hasProbabilities(setup) && !asksForRequests(question)) return [search];
+
+    const reason = `the model has no probabilities for its faults, requests or network; ${adviseOnSimulation(question, setup)}`;
+    return [withSkipReason(search, "undecidable", reason)];
+  };
+
+/**
+ * A change and its base in the same cases, with the same random numbers. Most differences between
+ * timers show only while messages are in flight, so a message takes a tenth of etcd's timeout.
+ */
+export const againstBase: SearchLister = (question) => {
+  const electionTick = Math.max(10, ...listTimedElectionTicks(question));
+  const setup = buildEmptyCluster(question, { electionTick, heartbeatInterval: 100 });
+
+  const { delay = Infinity } = findDeclaredTiming(question.variant.rules) ?? {};
+  // Any latency can span one tick, so a module's bound of 0 can only be approached.
+  const latencyTicks = Math.min(setup.scenario.electionTick / 10, Math.max(0.01, delay / 2));
+  const {
+    latency = Math.ceil(latencyTicks * setup.scenario.tickMs),
+    seed = 1,
+    effort = 1,
+  } = question.options;
+  const sizes = selectSampledSizes(question, [3, 2, 5, 4]);
+  const scope = { kind: "againstBase", sizes, latencyMs: latency, seed, effort } as const;
+  const name = {
+    kind: "baseComparison",
+    id: "base-comparison",
+    where: "against its base",
+  } as const;
+  if (question.variant.base !== undefined) return [{ name, scope, setup }];
+
+  const reason = `${question.variant.name} is a release, and only a module, a JSON variant or a mutant has a base`;
+  return [withSkipReason({ name, scope, setup }, "undecidable", reason)];
+};
+
+function adviseOnSimulation(question: Question, setup: ModelSetup): string {
+  if (asksForRequests(question)) return "leave out the requests";
+  if (!hasFaults(setup) && (question.options.delay ?? "sync") !== "sync")
+    return "use --latency instead of --delay";
+  return "TimeToStableLeader gives the worst case, and a scenario can begin after the fault, as --scenario leader-down does";
+}
+
+const asksForRequests = ({ options }: Question): boolean =>
+  listBudgets("request").some(({ name }) => options[name as keyof typeof options]);
+
+/** A fault may occur at any time, so it has no probability. A simulation simply makes no requests. */
+function hasProbabilities(setup: ModelSetup): boolean {
+  const instant = overrideSearchConfig(defaultSearchConfig, { delay: "sync" });
+  return !hasFaults(setup) && isJsonEqual(setup.searchConfig, instant);
+}
+
+const hasFaults = ({ scenario }: ModelSetup): boolean =>
+  listBudgets("fault", "repair").some(({ name }) => scenario.budgets[name]) ||
+  scenario.unlimitedFaults === true ||
+  scenario.steps !== undefined ||
+  scenarioHasLateApplication(scenario);

@@ -1,0 +1,342 @@
+/**
+ * Lists all that a check can run. Each line of a table says where to search (see searches.ts and
+ * faults/), for which properties, and how much depends on the answer (see ../policy.ts).
+ * Those of a rollout are in ../rollout/rollout-suite.ts.
+ *
+ * A *change* is a module, a JSON variant or a mutant, and any other variant is a *release*. No violation
+ * of a change is excused because its base has it too, so etcd 3.6 must be able to pass every line.
+ */
+
+import { policies, type Policy } from "#checker/model-check/check/policy.ts";
+import { isAboutOneScenario, type Question } from "#checker/model-check/check/question.ts";
+import {
+  quickRolloutSuite,
+  rolloutDeciders,
+  rolloutSuite,
+} from "#checker/model-check/check/rollout/rollout-suite.ts";
+import { supports } from "#model/cluster/variants/unsupported.ts";
+import { mayLoseWrites } from "#model/raft/disk.ts";
+import { allowsJointChanges, hasLease } from "#model/raft/rules.ts";
+import { listAllowedSizes, usualSize } from "./allowed-clusters.ts";
+import {
+  anyCrashes,
+  laggingVoter,
+  laggingVoterRun,
+  memberDown,
+  splitVotes,
+  tiedVotes,
+} from "./faults/elections.ts";
+import { firstTarget, hasLargeCluster, otherTargets } from "./faults/fault.ts";
+import { deafLeader, followerDisrupts, followerReturns } from "./faults/links.ts";
+import { jointRemoval, leaderLeaves, soleVoter } from "./faults/membership.ts";
+import { snapshotOverLeftovers } from "./faults/snapshots.ts";
+import {
+  transferAfterLostAppend,
+  transferAfterWrite,
+  transferAroundWrite,
+} from "./faults/transfers.ts";
+import {
+  catchesUp,
+  commits,
+  handsOver,
+  own,
+  reads,
+  recovers,
+  resigns,
+  rounds,
+  safety,
+  stable,
+  time,
+  type Decider,
+  type SuiteLine,
+} from "./lines.ts";
+import {
+  loadedSample,
+  loadedSampleRest,
+  loadedSampleStart,
+  longRecovery,
+  longSample,
+  longSampleRest,
+  longSampleStart,
+  longTimedSample,
+  mediumSample,
+  powerLossSample,
+  shortRecovery,
+  shortSample,
+  shortTimedSample,
+  soleRecovery,
+  transferSample,
+} from "./samples.ts";
+import {
+  againstBase,
+  anyNetwork,
+  anyState,
+  buildAskedSetup,
+  builtIn,
+  catchUpIn,
+  generatedStarts,
+  ofBase,
+  proofIds,
+  scenario,
+  scenarioForProgress,
+  scenarioForSafety,
+  scenarioWithinTiming,
+  shortRejoin,
+  shortRejoinFallback,
+  simulation,
+  unless,
+  upTo,
+  when,
+  withInstantMessages,
+  withSkipReason,
+  type SearchLister,
+} from "./searches.ts";
+
+/** Returns what a check runs, in order, after any searches that the user has asked for. */
+export function selectSuite(question: Question): readonly SuiteLine[] {
+  if (isAboutOneScenario(question)) return scenarioSuite;
+  if (isRollout(question)) return question.options.quick ? quickRolloutSuite : rolloutSuite;
+  if (question.variant.base === undefined)
+    return [...releaseSuite, ...releaseFallbacks, ...listInvariantLines(question)];
+  return question.options.quick ? quickSuite : changeSuite;
+}
+
+/** A user's invariant gets the same searches on a release as on a change. */
+function listInvariantLines({ customProperties }: Question): SuiteLine[] {
+  if (!customProperties.some(({ kind }) => kind === "user")) return [];
+  return changeSuite
+    .filter(([, properties]) => properties.includes(own))
+    .map(([searches, , policy]) => [searches, [own], policy]);
+}
+
+const { main, extra, baseline, required, attempt, advice, refuter, shortcut } = policies;
+
+// A proof that fails is a hint of a bug, so further searches then look for it. Some of them ask more than
+// the proof shows. A check that leaves them out claims nothing about that.
+const unlessLive = (policy: Policy): Policy => ({ ...policy, unlessProved: proofIds.anyState });
+const unlessSafe = (policy: Policy): Policy => ({ ...policy, unlessProved: proofIds.anyNetwork });
+
+// The conditions under which a search applies
+
+/** PreVote and the leader's lease together promise that a member which returns deposes no leader. */
+const keepsLeader = ({ variant: { rules } }: Question) => rules.preVote && hasLease(rules);
+
+/** Only CheckQuorum promises that a leader notices the loss of its quorum. */
+const checksQuorum = ({ variant }: Question) => variant.rules.checkQuorum;
+
+const isJointModule = ({ variant: { rules } }: Question) =>
+  rules.module !== undefined && allowsJointChanges(rules);
+
+/** A sample seldom finds the stale reads that the model has on purpose, such as those of etcd#20418. */
+const mayReadStale = ({ variant: { rules } }: Question) =>
+  rules.earlyRead === "answered" ||
+  rules.repeatedRead === "sameId" ||
+  rules.readOnly === "leaseBased";
+
+/** Of two members, the leader cannot commit, and thus compact, entries that the other lacks. */
+const maySendSnapshot = (question: Question) =>
+  supports(question.variant.rules, "snapshots") && listAllowedSizes(question, [usualSize])[0] !== 2;
+
+/** No proof covers power losses, so a release that can lose writes needs searches for them. */
+const losesWrites = ({ variant }: Question) => mayLoseWrites(variant.rules);
+
+/** Without PreVote, the terms of the scenario power-loss grow without end. */
+const powerLoss: SearchLister = (question) => {
+  const searches = builtIn("power-loss")(question);
+  if (question.variant.rules.preVote) return searches;
+  const reason = "its search never ends without PreVote";
+  return searches.map((search) => withSkipReason(search, "notPromised", reason));
+};
+
+/** No proof covers a client's write, and with a delay its exact search seldom ends. */
+function hasUnaskedWrite(question: Question): boolean {
+  const { scenario, searchConfig } = buildAskedSetup(question);
+  const hasOwnList = question.named.length > 0 || scenario.properties !== undefined;
+  return !hasOwnList && searchConfig.network.delay !== "sync";
+}
+
+const isRollout = ({ variant }: Question) => variant.rollout !== undefined;
+
+const isReleaseOfFive = (question: Question) =>
+  question.variant.base === undefined && !isRollout(question) && question.options.members === 5;
+
+// The sizes of the searches
+
+/** A table shows only the mean and one percentile, for which a quarter of the usual runs is enough. */
+const shortSimulation = simulation(1 / 4);
+
+// With more than three members, the search for safety is slow, so the news of a livelock does not wait for it.
+const smallRejoin = unless(hasLargeCluster, scenario);
+const largeRejoin = when(hasLargeCluster, scenario);
+const catchUpBySnapshot = catchUpIn("rejoin-far-behind");
+
+/**
+ * A change may cross the 1,034 entries that the follower lacks in rejoin one by one, which no search can follow.
+ * So for a change that search is an attempt, like a proof, and its fallback is a short lag, which must be decided.
+ */
+const smallRejoinAttempt = upTo(200_000, smallRejoin);
+const smallShortRejoin = unless(hasLargeCluster, shortRejoin);
+const largeShortRejoin = when(hasLargeCluster, shortRejoin);
+
+// These give up at a number of states.
+const shortSearch = upTo(200_000, scenario);
+const shortWriteSearch = upTo(40_000, scenarioForProgress);
+/** What a check finds without a delay, it must not miss with one. */
+const instantWriteSearch = withInstantMessages(upTo(200_000, scenarioForProgress));
+/** For five members of a release, the proof needs 40,000 states, and less time than the samples that it subsumes. */
+const shortProof: SearchLister = (question) =>
+  anyNetwork(isReleaseOfFive(question) ? 60_000 : 1500)(question);
+
+// The tables. test/golden/suite-of-*.txt lists the tasks that they give.
+
+/** What a check of one scenario adds to the properties that it must decide. */
+// prettier-ignore
+const scenarioSuite: readonly SuiteLine[] = [
+  [when(hasUnaskedWrite, shortWriteSearch),    [commits],                 extra],
+  [when(hasUnaskedWrite, instantWriteSearch),  [commits],                 refuter],
+  [shortSimulation,                            [time],                    extra],
+];
+
+/** The plain check of a release. Its two proofs say most, so its samples are short. */
+// prettier-ignore
+const releaseSuite: readonly SuiteLine[] = [
+  [shortSample,                                [safety, reads],           attempt],
+  [smallRejoin,                                [safety],                  main],
+  [scenario,                                   [stable, rounds, commits], main],
+  [largeRejoin,                                [safety],                  required],
+  [shortSimulation,                            [time],                    extra],
+  [shortRecovery,                              [recovers, stable],        attempt],
+  [when(mayReadStale, builtIn("reads")),       [reads],                   required],
+  [shortProof,                                 [safety],                  attempt],
+  [anyState,                                   [stable],                  attempt],
+  // The proof has no long logs, reads or transfers, and five members allow the most orders of those.
+  [when(isReleaseOfFive, loadedSampleStart),   [safety, reads],           attempt],
+  [when(isReleaseOfFive, transferSample),      [safety, reads],           attempt],
+  [when(losesWrites, soleVoter),               [safety],                  attempt],
+  [when(losesWrites, powerLossSample),         [safety, reads],           attempt],
+  [when(losesWrites, powerLoss),               [safety],                  required],
+];
+
+/** The rest of that check. etcd 3.6 passes both proofs, so it runs none of these. */
+// prettier-ignore
+const releaseFallbacks: readonly SuiteLine[] = [
+  [memberDown,                                 [stable, commits],         unlessLive(required)],
+  [splitVotes,                                 [stable],                  unlessLive(attempt)],
+  [tiedVotes,                                  [stable],                  unlessLive(attempt)],
+  [leaderLeaves,                               [stable],                  unlessLive(attempt)],
+  [laggingVoter,                               [stable],                  unlessLive(attempt)],
+  [when(keepsLeader, followerReturns),         ["StepDowns:0"],           unlessLive(attempt)],
+  [unless(keepsLeader, followerDisrupts),      [stable],                  unlessLive(attempt)],
+  [generatedStarts("first"),                   [stable, commits],         unlessLive(attempt)],
+  [longRecovery,                               [recovers, stable],        unlessLive(attempt)],
+  [generatedStarts("rest"),                    [stable, commits],         unlessLive(attempt)],
+  [mediumSample,                               [safety, reads],           unlessSafe(attempt)],
+  [unless(isReleaseOfFive, loadedSampleStart), [safety, reads],           unlessSafe(attempt)],
+  [loadedSampleRest,                           [safety, reads],           unlessSafe(attempt)],
+  [longSample,                                 [safety, reads],           unlessSafe(attempt)],
+  [unless(isReleaseOfFive, transferSample),    [safety, reads],           unlessSafe(attempt)],
+];
+
+/**
+ * The first part of the check of a change, which is all that `--quick` runs. After the table of rejoin, this
+ * part and the next each begin with the searches that find a bug soonest (`npm run bench -- --only detection`).
+ */
+// prettier-ignore
+const quickSuite: readonly SuiteLine[] = [
+  [shortSample,                                      [safety, reads, own],      attempt],
+  // For a module in a large cluster, rejoin can take minutes, and must not hold back what this finds at once.
+  [when(hasLargeCluster, shortRecovery),             [recovers, stable, own],   attempt],
+  [smallRejoinAttempt,                               [safety, stable, rounds],  extra],
+  [largeRejoin,                                      [stable, rounds],          attempt],
+  [largeRejoin,                                      [safety],                  attempt],
+  [smallShortRejoin,                                 [commits],                 main],
+  [shortSimulation,                                  [time],                    extra],
+  [ofBase(smallRejoin),                              [safety],                  baseline],
+  [ofBase(scenario),                                 [stable, rounds],          baseline],
+  [ofBase(smallShortRejoin),                         [commits],                 baseline],
+  [ofBase(shortSimulation),                          [time],                    baseline],
+  [leaderLeaves,                                     [stable],                  attempt],
+  [shortTimedSample,                                 [reads, own],              attempt],
+  [unless(hasLargeCluster, shortRecovery),           [recovers, stable, own],   attempt],
+  [generatedStarts("first"),                         [stable, commits, own],    attempt],
+  [firstTarget(splitVotes),                          [stable, own],             attempt],
+  [firstTarget(memberDown),                          [stable, commits],         required],
+  [transferAroundWrite,                              [handsOver],               attempt],
+  [when(checksQuorum, deafLeader),                   [resigns],                 attempt],
+  [catchUpIn("rejoin"),                              [recovers, safety, own],   attempt],
+  [when(maySendSnapshot, catchUpBySnapshot),         [recovers, safety, own],   attempt],
+  [transferAfterLostAppend,                          [handsOver],               attempt],
+  [when(maySendSnapshot, snapshotOverLeftovers),     [safety, catchesUp],       attempt],
+  [soleVoter,                                        [safety, reads],           attempt],
+  [soleRecovery,                                     [recovers],                attempt],
+  [laggingVoter,                                     [stable],                  attempt],
+  [laggingVoterRun,                                  [recovers, safety, own],   attempt],
+  [memberDown,                                       [own],                     attempt],
+  [anyCrashes,                                       [own],                     attempt],
+  [largeShortRejoin,                                 [commits],                 required],
+  [shortSearch,                                      [own],                     extra],
+  [shortRejoinFallback,                              [stable, rounds, safety],  required],
+];
+
+// prettier-ignore
+const changeSuite: readonly SuiteLine[] = [
+  ...quickSuite,
+  [when(isJointModule, jointRemoval),                [commits, own],            attempt],
+  [transferAfterWrite,                               [handsOver],               attempt],
+  [loadedSample,                                     [safety, reads, own],      attempt],
+  [transferSample,                                   [safety, reads, own],      attempt],
+  [longRecovery,                                     [recovers, stable, own],   attempt],
+  [mediumSample,                                     [safety, reads, own],      attempt],
+  [generatedStarts("rest"),                          [stable, commits, own],    attempt],
+  [tiedVotes,                                        [stable, own],             attempt],
+  [when(keepsLeader, followerReturns),               ["StepDowns:0", own],      attempt],
+  [unless(keepsLeader, followerDisrupts),            [stable, own],             attempt],
+  // The proof covers only three members, so most of the sample always runs.
+  [shortProof,                                       [safety],                  attempt],
+  [longSampleStart,                                  [safety, reads, own],      attempt],
+  [longTimedSample,                                  [reads, own],              attempt],
+  [anyState,                                         [stable],                  attempt],
+  [otherTargets(memberDown),                         [stable, commits],         required],
+  [otherTargets(splitVotes),                         [stable, own],             attempt],
+  [when(mayReadStale, builtIn("reads")),             [reads],                   required],
+  [againstBase,                                      ["BaseComparison"],        advice],
+  [longSampleRest,                                   [safety, reads, own],      unlessSafe(attempt)],
+];
+
+/** The proofs that subsume fallbacks. A check that `--property` has narrowed runs them for that alone. */
+// prettier-ignore
+export const subsumingProofs: Readonly<Record<string, SuiteLine>> = {
+  [proofIds.anyNetwork]: [shortProof, [safety], shortcut],
+  [proofIds.anyState]:   [anyState,   [stable], shortcut],
+};
+
+// What the user asks for
+
+/** A check of one scenario asks for these, unless the user or the scenario names others. */
+export const listScenarioProperties = (question: Question): string[] =>
+  hasUnaskedWrite(question) ? [safety, stable, rounds] : [safety, stable, rounds, commits];
+
+export const selectDeciders = (question: Question): readonly Decider[] =>
+  isRollout(question) ? rolloutDeciders : deciders;
+
+/** As in the suite, a change gets a short lag where the long one is too large. The user's own limit must not do that. */
+const mayShortenLag = (question: Question): boolean =>
+  question.variant.base !== undefined &&
+  !isAboutOneScenario(question) &&
+  question.options.maxStates === undefined;
+
+const ofProgress = ["counter", "transfer", "progress", "eventually"] as const;
+
+/** Where each kind of property is decided, if it is asked for. Only the suite tests the kind "recovery". */
+// prettier-ignore
+const deciders: readonly Decider[] = [
+  [when(isAboutOneScenario, scenarioForSafety),    ["safety"]],
+  [unless(isAboutOneScenario, anyNetwork()),       ["safety"]],
+  [unless(mayShortenLag, scenarioForProgress),     ofProgress],
+  [when(mayShortenLag, scenarioForProgress),       ofProgress,  extra],
+  [when(mayShortenLag, shortRejoinFallback),       ofProgress,  required],
+  [scenarioWithinTiming("reads"),                  ["reads"]],
+  [scenarioWithinTiming("rejoin"),                 ["user"]],
+  [simulation(1),                                  ["recoveryTime"]],
+  [againstBase,                                    ["comparison"]],
+];

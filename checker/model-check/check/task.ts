@@ -1,0 +1,55 @@
+/**
+ * Defines a *task*: one search for some properties, such as "is etcd-3.6 safe in the scenario rejoin?".
+ *
+ * A task and its results are plain JSON, so any thread or machine can answer it. It never has code or a
+ * path. It names a module by its hash and a property by its name, and whoever runs it must have both.
+ */
+
+import type { Decision, Demand } from "#checker/verdict/decide-verdict.ts";
+import { isError, isViolation } from "#checker/verdict/result.ts";
+import type { ProgressOptions } from "#checker/core/exhaustive/progress/checkpoints.ts";
+import type { AgainstBaseScope, AnyScope } from "#checker/model-check/methods/scopes.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import type { Policy } from "./policy.ts";
+import type { Provenance, Result, SearchName } from "./result.ts";
+
+export interface Task extends Demand, Policy {
+  readonly search: SearchName;
+  /** The executions to examine, and the model that they are executions of. */
+  readonly scope: AnyScope | AgainstBaseScope;
+  readonly setup: ModelSetup;
+  /** The size at which each search ends. Unlike a time, it is the same on a busy machine. */
+  readonly maxStates?: number;
+  /** Only a task that the user has asked for has this, since it need not have a size. */
+  readonly maxSeconds?: number;
+  /** Leaves out the proof without tick counters, which takes minutes if it crosses a long lag entry by entry. */
+  readonly skipsSlowProof?: true;
+  readonly progressOptions: ProgressOptions;
+}
+
+/**
+ * Answers a task somewhere: on this thread, in a pool of threads, or through a queue (see executors/).
+ * It is called for many tasks at once, and should begin them in that order. It returns a result for each
+ * property, even after a limit or an error (see failures.ts).
+ *
+ * @param cancellation - Is aborted once nobody needs the answer.
+ */
+export type Executor = (task: Task, cancellation: AbortSignal) => Promise<Result[]>;
+
+/**
+ * Returns the results of a task that has not run, or not to its end.
+ *
+ * @param known - What it had decided. After a limit, all of that stands. An error casts doubt on "holds",
+ *   but a counterexample stays one.
+ */
+export function leaveOpen(
+  { search, properties }: Task,
+  why: Decision & Partial<Pick<Provenance, "states">>,
+  known: readonly Result[] = [],
+): Result[] {
+  const kept = isError(why) ? known.filter(isViolation) : known;
+  const open = properties.filter((name) => !kept.some(({ property }) => property === name));
+  return [...kept.map(markCutShort), ...open.map((property) => ({ search, property, ...why }))];
+}
+
+export const markCutShort = (result: Result): Result => ({ ...result, isCutShort: true });

@@ -1,0 +1,151 @@
+/**
+ * Rejects an option that reaches no task of a plan. For example, `--property ElectionRounds --seed 7`
+ * runs no random search, so a PASS would wrongly seem to be a second opinion.
+ *
+ * ../options/ineffective-options.ts does the same for the options of a model, such as a fault that cannot occur.
+ */
+
+import { isAboutSafety } from "#checker/verdict/result.ts";
+import { mustDecide } from "#checker/verdict/roles.ts";
+import { withPremises } from "#checker/core/properties/implications.ts";
+import { getScopeTraits } from "#checker/model-check/methods/scopes.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
+import { findMissingOccasion } from "#checker/model-check/options/idle-rules.ts";
+import { findProperties, matchesName } from "#checker/model-check/options/property-files.ts";
+import { formatOptionName, timerOptionNames } from "#checker/model-check/options/schema.ts";
+import { findFieldOfItem, findMemberWithTimeout } from "#checker/model-check/options/set-option.ts";
+import { dependsOnTimeout } from "#checker/model-check/options/timers.ts";
+import { mayBoundNewEntries } from "./methods.ts";
+import { isAboutOneScenario, type Question } from "./question.ts";
+import type { Result } from "./result.ts";
+import { buildAskedSetup } from "./suite/searches.ts";
+import type { Task } from "./task.ts";
+
+interface Planned {
+  readonly tasks: readonly Task[];
+  /** Those of them that do not come from the suite. */
+  readonly asked: readonly Task[];
+  readonly omitted: readonly Result[];
+}
+
+/** @throws UsageError if an option or a named property has no effect on these tasks. */
+export function rejectUnusedOptions(question: Question, { tasks, asked, omitted }: Planned): void {
+  const { variant, options, named, label, customProperties } = question;
+  // A rollout's tasks include the plain check of its new variant, which may have more invariants.
+  const lookUp = (names: readonly string[]) =>
+    findProperties(names, variant.rollout?.to ?? variant, customProperties);
+  const isOneScenario = isAboutOneScenario(question);
+
+  if (options.quick && (isOneScenario || named.length > 0 || variant.base === undefined))
+    throw new UsageError(
+      "--quick applies only to the whole check of a module, a JSON variant, a mutant or a rollout, and not with --property or one scenario.",
+    );
+
+  const ofSuite = lookUp(named).find(({ kind }) => kind === "recovery" || kind === "comparison");
+  if (isOneScenario && ofSuite !== undefined)
+    throw new UsageError(
+      `${ofSuite.name} chooses its own faults, so it cannot be checked in a scenario.`,
+    );
+
+  const kinds = lookUp(tasks.flatMap(({ properties }) => properties)).map(({ kind }) => kind);
+  if (
+    options.fairTimeouts === false &&
+    !kinds.includes("progress") &&
+    !kinds.includes("eventually")
+  )
+    throw new UsageError(
+      `${formatOptionName("fairTimeouts")} has no effect: this check has no liveness property.`,
+    );
+
+  const isAddedEstimate = (task: Task) => isSimulation(task) && !asked.includes(task);
+  const hasAnswer = omitted.some(({ verdict }) => verdict === "unknown");
+  if (tasks.every(isAddedEstimate) && !hasAnswer)
+    throw new UsageError(`${label}: nothing is left to check.`);
+
+  for (const [name, usesOption, problem] of usersOfOptions) {
+    if (options[name] !== undefined && !tasks.some(usesOption))
+      throw new UsageError(`${formatOptionName(name)} has no effect: ${problem}.`);
+  }
+
+  rejectUnusedTimers(question, tasks);
+  rejectIdleRules(question, tasks);
+
+  if (options.maxStates !== undefined && asked.length === 0)
+    throw new UsageError(
+      `${formatOptionName("maxStates")} has no effect: the suite's searches have sizes of their own; raise them with --effort, or name a --scenario or a --property.`,
+    );
+
+  const leftOut = withPremises(lookUp(omitted.map(({ property }) => property)));
+  for (const given of options.skip ?? []) {
+    // Any search may meet a violation of an invariant, so there is always something to skip.
+    const hasEffect = lookUp([given]).some(
+      ({ kind, name }) =>
+        kind === "safety" ||
+        kind === "user" ||
+        leftOut.some((each) => matchesName(name, each.name)),
+    );
+    if (!hasEffect)
+      throw new UsageError(`--skip ${given} has no effect: this check does not include it.`);
+  }
+}
+
+const isSimulation = ({ scope }: Task): boolean => "latencyMs" in scope;
+const isRandom = (task: Task): boolean =>
+  isSimulation(task) || getScopeTraits(task.scope).isSampled === true;
+
+const mayGiveUp = ({ role, maxStates }: Task): boolean =>
+  !mustDecide(role) && maxStates !== undefined;
+
+function mayProveSafety({ scope, setup, properties }: Task): boolean {
+  if (scope.kind !== "scenario") return scope.kind === "anyNetwork";
+  return properties.some((property) => isAboutSafety({ property })) && mayBoundNewEntries(setup);
+}
+
+/** The error names the variant, because another one in the same comparison may depend on the timeout. */
+function rejectUnusedTimers(question: Question, tasks: readonly Task[]): void {
+  const { variant, options } = question;
+  function requireEffect(option: string, member?: number): void {
+    if (
+      !tasks.some(
+        ({ scope, setup }) => scope.kind !== "scenario" || dependsOnTimeout(setup, member),
+      )
+    )
+      throw new UsageError(
+        `${option} has no effect on ${variant.name}: in this scenario, a timer may expire at any time.`,
+      );
+  }
+
+  for (const name of timerOptionNames)
+    if (options[name] !== undefined) requireEffect(formatOptionName(name));
+  for (const item of options.set ?? []) {
+    const member = findMemberWithTimeout(item, buildAskedSetup(question).scenario);
+    if (member !== undefined) requireEffect(`--set ${item}`, member);
+  }
+}
+
+function rejectIdleRules(question: Question, tasks: readonly Task[]): void {
+  const setups = tasks.map(({ setup }) => setup);
+  for (const item of question.options.set ?? []) {
+    const rule = findFieldOfItem(item, buildAskedSetup(question).scenario);
+    const occasion = findMissingOccasion(rule, setups);
+    if (occasion !== undefined)
+      throw new UsageError(
+        `--set ${item} has no effect without ${occasion.noun}. Try it with ${occasion.options}.`,
+      );
+  }
+}
+
+const usersOfOptions = [
+  ["seed", isRandom, "this check has no random search or simulation"],
+  [
+    "effort",
+    (task: Task) => isRandom(task) || mayGiveUp(task),
+    "this check has no random search or simulation",
+  ],
+  ["latency", isSimulation, "this check simulates no recovery time"],
+  [
+    "maxEntries",
+    mayProveSafety,
+    "only the full suite, and a scenario with --delay that it covers, have the proof on any network",
+  ],
+] as const;

@@ -1,0 +1,144 @@
+/**
+ * Answers "Where is a change worse than its base?". Much harm heals by itself, so that no property sees it: a
+ * needless resignation, or a transfer whose target loses. But the base does better in the same situation.
+ *
+ * So both meet the same cases (cases.ts), with the same luck (paired-run.ts). Clients measure each run
+ * (measure.ts), and difference-search.ts decides which differences are real.
+ */
+
+import { attempt, meanBy, sortBy } from "es-toolkit";
+
+import type { Limits } from "#checker/core/explore/limits.ts";
+import type { AgainstBaseScope } from "#checker/model-check/methods/scopes.ts";
+import { isStartAllowed, NoStartError } from "#checker/model-check/modules/declarations/design.ts";
+import { defaultMemberIdentities } from "#model/cluster/scenarios/scenarios.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import { modelsMembership } from "#model/cluster/variants/borrowed-rules.ts";
+import { supports } from "#model/cluster/variants/unsupported.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import { CaseRunner } from "./case-runner.ts";
+import { describeCase, listCases, type Shape, type BenchmarkCase } from "./cases.ts";
+import { DifferenceSearch, type ConfirmedDifference } from "./difference-search.ts";
+import { isTime, type Comparison, type Difference } from "./figures.ts";
+import { maxWaitInTimeouts } from "./measure.ts";
+import { PanicError } from "./paired-run.ts";
+import { recordPanic, recordMeasuredRun } from "./record-case.ts";
+import { subtract } from "./tally.ts";
+
+type ComparisonOutcome = { readonly steps: number } & (
+  | {
+      readonly kind: "compared";
+      readonly comparison: Comparison;
+      readonly comparedSizes: readonly number[];
+      /** One run with the largest loss, and the figures of that run alone. */
+      readonly example?: { readonly trace: Trace; readonly difference: Difference };
+    }
+  /** A new cluster of the change gets no lasting leader, so no case of that size could begin. */
+  | { readonly kind: "unsettled"; readonly reason: string }
+  /** A member of the change has panicked. The trace is null if the model cannot repeat that. */
+  | { readonly kind: "panic"; readonly reason: string; readonly trace: Trace | null }
+);
+
+/**
+ * @param setup - The change in an empty cluster, on an asynchronous network.
+ * @throws NoStartError if the module excludes every cluster.
+ * @throws LimitReachedError if a limit ends the comparison, whose figures must not depend on the machine's speed.
+ */
+export async function compareWithBase(
+  setup: ModelSetup,
+  { sizes, seed, effort, latencyMs }: AgainstBaseScope,
+  limits: Limits,
+): Promise<ComparisonOutcome> {
+  // Each size also has a cluster that lacks one member, which a case can add.
+  // A module's `allowsStart` may take a third member for granted, and throw without it.
+  const shapes = sizes
+    .flatMap((members) => [members, members - 1].map((voters) => ({ members, voters })))
+    .filter(({ members, voters }) => members === voters || modelsMembership(setup.variant))
+    .filter((shape) => shape.voters > 1 && attempt(() => isStartAllowed(resize(setup, shape)))[1]);
+  if (shapes.length === 0) throw new NoStartError();
+
+  const { base } = setup.variant;
+  const omitsReads = !supports(setup.variant.rules, "reads");
+  const options = { seed, omitsReads, latency: latencyMs / setup.scenario.tickMs };
+  const createRunner = (shape: Shape, variant = setup.variant, records = false) =>
+    new CaseRunner({ ...resize(setup, shape), variant }, { ...options, records });
+  const createRecorder = ({ shape }: BenchmarkCase) => createRunner(shape, setup.variant, true);
+  const createBoth = (shape: Shape) => [createRunner(shape), createRunner(shape, base)] as const;
+  const runners = new Map(shapes.map((shape) => [shape, createBoth(shape)]));
+  const search = new DifferenceSearch(
+    shapes.flatMap((shape) => listCases(shape, resize(setup, shape))),
+    runners,
+    effort,
+  );
+  try {
+    await search.run(limits);
+  } catch (error) {
+    if (!(error instanceof PanicError)) throw error;
+    const { benchmarkCase, number } = search.latest!;
+    const trace = recordPanic(createRecorder(benchmarkCase), benchmarkCase, number);
+    const reason = `a member panics: "${error.message}", if ${describeCase(benchmarkCase)} (${benchmarkCase.shape.voters} members)`;
+    return { kind: "panic", steps: search.steps, reason, trace };
+  }
+
+  for (const [{ voters }, [changed, unchanged]] of runners) {
+    if (!changed.isStuckUnlike(unchanged)) continue;
+    const reason = `no cluster of ${voters} voters settled under one leader, although those of the base do`;
+    return { kind: "unsettled", steps: search.steps, reason };
+  }
+
+  const ranked = sortBy(search.found, [({ size }) => -Math.abs(size)]);
+  const { comparedSizes, ...counts } = search.summarize();
+  const comparison = { ...counts, differences: ranked.map((each) => summarize(each, setup)) };
+  const outcome = { kind: "compared", steps: search.steps, comparison, comparedSizes } as const;
+
+  const worst = ranked.find(({ size }) => size > 0);
+  if (worst === undefined) return outcome;
+  const { benchmarkCase, measure, pairs } = worst;
+  const losses = pairs.filter((pair) => subtract(pair, measure) > 0);
+  const typical = sortBy(losses, [(pair) => subtract(pair, measure)])[losses.length >> 1]!;
+  const run = recordMeasuredRun(
+    createRecorder(benchmarkCase),
+    benchmarkCase,
+    typical.number,
+    measure,
+  );
+  if (run === undefined) return outcome;
+  const example = {
+    trace: run.trace,
+    difference: summarize({ ...worst, pairs: [typical] }, setup),
+  };
+  return { ...outcome, comparison: { ...comparison, firstStep: run.firstStep }, example };
+}
+
+function resize(setup: ModelSetup, { members, voters }: Shape): ModelSetup {
+  const ids = defaultMemberIdentities(members).map(({ node }) => node);
+  const scenario = {
+    ...setup.scenario,
+    name: "benchmark-case",
+    description: "A new cluster boots, settles, and then meets the events of a case.",
+    members,
+    targets: ids,
+    ...(modelsMembership(setup.variant) && { voters: ids.slice(0, voters), learners: [] }),
+  };
+  return { ...setup, scenario };
+}
+
+function summarize(found: ConfirmedDifference, { scenario }: ModelSetup): Difference {
+  const { benchmarkCase, measure, size, pairs } = found;
+  const scale = isTime(measure) ? scenario.electionTick * scenario.tickMs : 1;
+  const summarizeSide = (side: "changed" | "base") => ({
+    mean: Number((scale * meanBy(pairs, (pair) => pair[side][measure])).toPrecision(4)),
+    givenUp: pairs.filter((pair) => isTime(measure) && pair[side][measure] === maxWaitInTimeouts)
+      .length,
+  });
+  return {
+    description: describeCase(benchmarkCase),
+    members: benchmarkCase.shape.voters,
+    measure,
+    direction: size > 0 ? "worse" : "better",
+    changed: summarizeSide("changed"),
+    base: summarizeSide("base"),
+    runs: pairs.length,
+    differingRuns: pairs.filter((pair) => subtract(pair, measure) * size > 0).length,
+  };
+}

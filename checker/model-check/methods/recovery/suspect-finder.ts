@@ -1,0 +1,162 @@
+/**
+ * Finds the states that trap-search.ts should examine. It runs random executions with faults, stops the
+ * faults in a few of their states, and attempts to recover from each (attempt.ts).
+ *
+ * For example, an execution leaves a follower waiting for a snapshot that was lost. If the follower has
+ * still not caught up at the end of the attempt, that state is a *suspect* for the goal "catchUp".
+ *
+ * Every step also tests the invariants. After a violation, no further attempt is made.
+ */
+
+import { isCaughtUp, transferGoal, type RecoveryGoal } from "#checker/core/properties/recovery.ts";
+import { Random, rarely, sometimes } from "#checker/core/random.ts";
+import type { ExecutionSource } from "#checker/model-check/methods/sampling/execution-source.ts";
+import type { FailureCollector } from "#checker/model-check/methods/sampling/failure-collector.ts";
+import {
+  drawMoveCount,
+  takeModelMoves,
+  type RandomExecution,
+} from "#checker/model-check/methods/sampling/nemesis/moves.ts";
+import type { ScheduleRunner } from "#checker/model-check/methods/sampling/runner.ts";
+import type { ScheduleState } from "#checker/model-check/methods/sampling/schedule.ts";
+import { findModule } from "#model/cluster/variants/variant-modules.ts";
+import { attemptRecovery } from "./attempt.ts";
+import {
+  collideTimeouts,
+  compactFollowers,
+  startRivalCampaigns,
+  crashMinority,
+  disturbIdleCluster,
+  endOutage,
+} from "./disturbances.ts";
+import type { LeaderWatch } from "./leader-watch.ts";
+import { minStableElectionTick } from "./livelocks.ts";
+import { RandomRun } from "./random-run.ts";
+import { RarityFilter, resendsCommittedEntries } from "./rare-states.ts";
+import { isReadyForTransfer, type Suspect } from "./suspects.ts";
+
+const maxMovesAfterResuming = 3;
+
+export class SuspectFinder {
+  /** Decides what happens once faults stop. The executions before that use the random numbers of their source. */
+  readonly #random: Random;
+  readonly #rarity = new RarityFilter();
+  readonly #suspects: Suspect[] = [];
+
+  /**
+   * @param failures - Gets the violations of invariants.
+   * @param leaderWatch - Gets the clusters that have recovered, if the problem asks for a stable leader.
+   */
+  constructor(
+    private readonly source: ExecutionSource,
+    private readonly failures: FailureCollector,
+    private readonly leaderWatch: LeaderWatch | null,
+  ) {
+    this.#random = new Random(source.request.seed);
+  }
+
+  /** Runs one more execution and the attempts from its states. Returns their suspects. */
+  async examineExecution(): Promise<Suspect[]> {
+    const { runner, states } = this.#runWithFaults();
+    this.#collectViolation({ runner, execution: states.at(-1)! });
+
+    const runs = states.map((state) => new RandomRun(runner, this.#random, state));
+    for (const run of runs) {
+      run.resumeApplying();
+      crashMinority(run);
+    }
+    const rarest = this.#rarity.takeRarest(runs);
+    for (const run of rarest) await this.#tryRecovery(run);
+    this.#tryCompaction(runner, states);
+
+    // By now, most of the rarest runs have recovered.
+    this.#tryTransfer(rarest);
+    if (this.#mayFallSilent()) for (const run of rarest) this.#tryWakingUp(run);
+    return this.#suspects.splice(0);
+  }
+
+  #runWithFaults(): RandomExecution {
+    const { source } = this;
+    source.switchToLoadIfDue();
+
+    const { random, unusualStates } = source;
+    const resumes = unusualStates.size > 0 && random.happens(sometimes);
+    const nemesis = resumes ? source.resume(unusualStates) : source.beginAnew();
+    const first = nemesis.execution;
+    const moves = resumes ? random.drawInteger(maxMovesAfterResuming + 1) : drawMoveCount(random);
+    return { runner: nemesis.runner, states: [first, ...takeModelMoves(nemesis, moves)] };
+  }
+
+  /** The usual attempt. If it succeeds, it is sometimes followed by another disturbance and attempt. */
+  async #tryRecovery(run: RandomRun): Promise<void> {
+    if (this.failures.hasViolation) return;
+    collideTimeouts(run);
+    let missedGoal = attemptRecovery(run);
+    const violatingRun = await this.leaderWatch?.watch(run);
+
+    if (missedGoal === null && this.#random.happens(rarely)) {
+      endOutage(run);
+      missedGoal = attemptRecovery(run);
+    }
+    // With a shorter timeout, another election soon undoes whatever a contested one leaves behind.
+    const keepsLeaders = run.runner.rules.electionTick >= minStableElectionTick;
+    if (missedGoal === null && keepsLeaders && this.#random.happens(rarely)) {
+      startRivalCampaigns(run);
+      missedGoal = attemptRecovery(run);
+    }
+
+    this.#collectViolation(violatingRun ?? run);
+    if (missedGoal !== null) this.#suspects.push({ run, goal: missedGoal });
+  }
+
+  /** Lets a follower compact what its leader will resend. `RarityFilter` cannot see this rare case. */
+  #tryCompaction(runner: ScheduleRunner, states: readonly ScheduleState[]): void {
+    const state = states.findLast(resendsCommittedEntries);
+    if (state === undefined || this.failures.hasViolation) return;
+    const run = new RandomRun(runner, this.#createSeparateRandom(), state);
+    run.resumeApplying();
+    compactFollowers(run);
+    this.#attempt(run);
+  }
+
+  /** Asks one cluster that has recovered to transfer its leadership. */
+  #tryTransfer(recovered: readonly RandomRun[]): void {
+    const healthy = recovered.find(isReadyForTransfer);
+    if (healthy === undefined || this.failures.hasViolation) return;
+    const { runner, execution, down } = healthy;
+    const run = new RandomRun(runner, this.#createSeparateRandom(), execution, down);
+    this.#attempt(run, [transferGoal]);
+  }
+
+  /** A design with messages or inputs of its own may stop its heartbeats when idle, which etcd never does. */
+  #mayFallSilent(): boolean {
+    const module = findModule(this.source.request.setup.variant.rules);
+    return module?.messages !== undefined || module?.inputs !== undefined;
+  }
+
+  /** Lets a cluster that has recovered fall idle, and disturbs it then. */
+  #tryWakingUp(recovered: RandomRun): void {
+    const { runner, execution, down } = recovered;
+    if (this.failures.hasViolation || !isCaughtUp(recovered.listMembers(), runner.quorum)) return;
+    const run = new RandomRun(runner, this.#random, execution, down);
+    disturbIdleCluster(run);
+    if (this.#random.happens(rarely)) crashMinority(run);
+    this.#attempt(run);
+  }
+
+  /** Returns a generator for an attempt that must not use up the random numbers of the usual ones. */
+  #createSeparateRandom(): Random {
+    return new Random(this.source.watcher.steps);
+  }
+
+  /** Makes one attempt, and keeps whatever it finds. */
+  #attempt(run: RandomRun, goals?: RecoveryGoal[]): void {
+    const missedGoal = attemptRecovery(run, goals);
+    this.#collectViolation(run);
+    if (missedGoal !== null) this.#suspects.push({ run, goal: missedGoal });
+  }
+
+  #collectViolation(run: Pick<RandomRun, "runner" | "execution">): void {
+    this.failures.addIfViolated(run, this.source.watcher.steps);
+  }
+}

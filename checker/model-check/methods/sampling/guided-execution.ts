@@ -1,0 +1,125 @@
+/**
+ * Runs one execution of the random search, and steers it toward a violation.
+ *
+ * The execution is a sequence of random *moves*, such as an election or a write that reaches only some
+ * members (nemesis/moves.ts). Between the moves come *trials*: short continuations on a copy of the
+ * execution, which would turn a latent fault into a violation (trials.ts). For example:
+ *
+ *     resume  a saved state, in which follower b has acknowledged an entry that it lacks
+ *     move    leader a gets the acknowledgment, and commits the entry
+ *     trial   b is elected without the entry, which violates LeaderCompleteness
+ *
+ * A `ModelNemesis` holds an execution. Each function named try… returns the copy that violates an invariant,
+ * or null if its trials find nothing.
+ */
+
+import { rarely, sometimes, usually } from "#checker/core/random.ts";
+import type { Message } from "#model/raft/message.ts";
+import type { ExecutionSource } from "./execution-source.ts";
+import { exchangeWithFaults } from "./nemesis/deliveries.ts";
+import { commitWithout } from "./nemesis/election-moves.ts";
+import { pickGroup } from "./nemesis/groups.ts";
+import { drawMoveCount, takeMove } from "./nemesis/moves.ts";
+import type { ModelNemesis } from "./nemesis/nemesis.ts";
+import { isRare } from "./nemesis/network.ts";
+import { deliverAndFollowUp, tryElections, tryMinorityRead, tryStaleRead } from "./trials.ts";
+
+const maxMovesAfterResuming = 7;
+
+/** The most old messages that are tried before each move. */
+const maxLateTrials = 3;
+
+/** Returns the first trial that violates an invariant, or else the execution itself. */
+export function runGuidedExecution(source: ExecutionSource): ModelNemesis {
+  const { random, nearMisses, unusualStates } = source;
+  const saved = nearMisses.size > 0 && random.happens(sometimes) ? nearMisses : unusualStates;
+  const resumes = saved.size > 0 && random.happens(usually);
+  const nemesis = resumes ? source.resume(saved) : source.beginAnew();
+
+  const violating = tryElections(nemesis, source.observe);
+  if (violating !== null) return violating;
+  finishInterruptedMove(nemesis);
+
+  const moves = resumes ? 1 + random.drawInteger(maxMovesAfterResuming) : drawMoveCount(random);
+  return takeMovesWithTrials(source, nemesis, moves);
+}
+
+/**
+ * A state is saved in the middle of a move, right after the interesting action. This decides what becomes
+ * of the messages that were still pending then.
+ */
+function finishInterruptedMove(nemesis: ModelNemesis): void {
+  const { random, network, execution } = nemesis;
+  const last = execution.lastTaken?.action;
+  if (last === undefined) return;
+
+  if (random.happens(rarely)) {
+    // The messages can arrive only after a change of leader.
+    const leftOut = network.pending.find(isRare)?.to ?? last.member;
+    commitWithout(nemesis, leftOut);
+  } else if (random.happens(usually)) {
+    // The messages reach a random group. A reply usually reaches the member that asked for it.
+    const sender = last.kind === "deliver" && random.happens(usually) ? [last.message.from] : [];
+    exchangeWithFaults(nemesis, [...pickGroup(nemesis, last.member), ...sender]);
+  }
+}
+
+function takeMovesWithTrials(
+  source: ExecutionSource,
+  nemesis: ModelNemesis,
+  moves: number,
+): ModelNemesis {
+  for (let taken = 0; nemesis.execution.violated === null; taken += 1) {
+    // These trials examine every state, including the one after the last move.
+    const violating = tryElections(nemesis, source.observe) ?? tryReads(source, nemesis);
+    source.saveIfNearMiss(nemesis);
+    if (violating !== null) return violating;
+    if (taken === moves) break;
+
+    // What the previous move has not delivered is now late.
+    nemesis.network.delayPending();
+    const violatingLate = tryLateMessages(source, nemesis);
+    if (violatingLate !== null) return violatingLate;
+
+    takeMove(nemesis);
+  }
+  return nemesis;
+}
+
+function tryReads(
+  { observe, watcher }: ExecutionSource,
+  nemesis: ModelNemesis,
+): ModelNemesis | null {
+  const violating = tryStaleRead(nemesis, observe);
+  if (violating !== null) return violating;
+  // The second trial would waste steps on a variant that answers reads just as its base does.
+  return watcher.hasChangedRead ? tryMinorityRead(nemesis, observe) : null;
+}
+
+/** Delivers a few old messages that the variant may mishandle, each in a trial of its own. */
+function tryLateMessages(source: ExecutionSource, nemesis: ModelNemesis): ModelNemesis | null {
+  const untried = source.unusualStates.listPromisingMessages(nemesis);
+  for (let i = 0; i < maxLateTrials && untried.length > 0; i += 1) {
+    const violating = tryLateMessage(source, nemesis, source.random.take(untried));
+    if (violating !== null) return violating;
+  }
+  return null;
+}
+
+function tryLateMessage(
+  source: ExecutionSource,
+  nemesis: ModelNemesis,
+  message: Message,
+): ModelNemesis | null {
+  const differingBefore = source.watcher.changedSteps;
+  const hasDifferedFromBase = () => source.watcher.changedSteps > differingBefore;
+
+  const trial = nemesis.fork(source.observeAndSave);
+  deliverAndFollowUp(trial, message, hasDifferedFromBase);
+  if (trial.execution.violated !== null) return trial;
+  if (!hasDifferedFromBase()) return null;
+
+  // The variant has handled the message in its own way, which may have left a latent fault.
+  source.saveIfNearMiss(trial);
+  return tryElections(trial, source.observe);
+}

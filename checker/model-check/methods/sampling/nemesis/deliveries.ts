@@ -1,0 +1,135 @@
+/**
+ * Delivers messages as an unreliable network does: out of order, twice, or much later.
+ *
+ * Many bugs need a fault at one exact point. A candidate that counts a vote twice, for example, shows it
+ * only if the duplicate arrives before the next vote. So the faults of the profile are tied to single
+ * deliveries, instead of occurring at random times.
+ */
+
+import { rarely, sometimes, usually } from "#checker/core/random.ts";
+import type { NodeId } from "#model/raft/ids.ts";
+import { isMessageType, type Message, type MessageType } from "#model/raft/message.ts";
+import { maxDeliveries, type ModelNemesis } from "./nemesis.ts";
+import { isRare, isVote, isWithin, type MessageFilter } from "./network.ts";
+import { interrupt } from "./requests.ts";
+
+/** The types whose delay ends an election or its replication halfway, repeated to weight them. */
+const blockableTypes: readonly MessageType[] = [
+  ...(["MsgVote", "MsgVoteResp", "MsgHeartbeat", "MsgHeartbeatResp", "MsgHeartbeatResp"] as const),
+  ...(["MsgApp", "MsgApp", "MsgAppResp", "MsgAppResp", "MsgAppResp"] as const),
+];
+
+/** The answers that other moves seldom leave in flight. Those to appends and heartbeats are often delayed. */
+const promptAnswerTypes: readonly MessageType[] = [
+  "MsgPreVoteResp",
+  "MsgVoteResp",
+  "MsgReadIndexResp",
+];
+
+/** A move that ends early has fewer deliveries than this. */
+const shortMove = 8;
+
+/** Lets the members of a group exchange the pending messages, with faults. All others are delayed. */
+export function exchangeWithFaults(nemesis: ModelNemesis, group: readonly NodeId[]): void {
+  const { random, profile, network } = nemesis;
+  let deliveriesLeft = maxDeliveries;
+  let blockedType: MessageType | null = null;
+  if (random.happens(profile.incompleteMove)) {
+    if (random.happens(sometimes)) blockedType = random.pick(blockableTypes);
+    else deliveriesLeft = random.drawInteger(shortMove);
+  }
+
+  while (deliveriesLeft > 0 && network.pending.length > 0) {
+    const message = random.happens(profile.reorder)
+      ? network.takeRandom(random)
+      : network.takeOldest();
+    const isBlocked = message.type === blockedType || !isWithin(group, message);
+    if (isBlocked || (isRare(message) && random.happens(profile.rareMessageDelay))) {
+      network.delay(message);
+    } else {
+      deliverWithFaults(nemesis, message);
+      deliveriesLeft -= 1;
+    }
+  }
+  network.delayPending();
+}
+
+/** Delivers a message. Just before and after that, its receiver may meet each fault of the profile. */
+export function deliverWithFaults(nemesis: ModelNemesis, message: Message): void {
+  const { random, profile } = nemesis;
+  const receiver = message.to;
+  moveOnBeforeAnswer(nemesis, message);
+  const commitBefore = nemesis.node(receiver).commit;
+
+  if (random.happens(profile.tick)) nemesis.act("tick", receiver);
+  if (random.happens(profile.powerLoss)) nemesis.act("stallDisk", receiver);
+
+  nemesis.deliver(message);
+
+  const hasUnsyncedWrites = nemesis.node(receiver).disk?.status === "behind";
+  if (hasUnsyncedWrites && random.happens(profile.powerLoss)) nemesis.losePower(receiver);
+  const hasCommitted = nemesis.node(receiver).commit > commitBefore;
+  if (hasCommitted && random.happens(profile.compaction)) nemesis.compact(receiver);
+  if (random.happens(profile.duplicate)) nemesis.deliver(message);
+  if (random.happens(profile.staleMessage)) deliverStaleMessage(nemesis, message);
+  if (random.happens(profile.interruption)) interrupt(nemesis, receiver);
+}
+
+/**
+ * May let the member that awaits an answer give up just before that arrives. For example, a candidate times out
+ * while its last vote is in flight, and gets it in its next round, or even after it has won that one.
+ */
+export function moveOnBeforeAnswer(nemesis: ModelNemesis, { type, to }: Message): void {
+  const { random, profile, rules } = nemesis;
+  // Any of a module's own types may be an answer.
+  const isAwaited = promptAnswerTypes.includes(type) || !isMessageType(type);
+  if (!isAwaited || !random.happens(profile.lateAnswer)) return;
+
+  if (random.happens(rarely)) nemesis.act("restart", to);
+  if (random.happens(usually)) nemesis.act("timeout", to);
+  // An election has two requests and two answers for each member.
+  if (random.happens(sometimes))
+    nemesis.flush(isVote, random.drawInteger(4 * rules.members.length));
+}
+
+/** Delivers a message that was sent on the same link in an earlier term, if there is one. */
+function deliverStaleMessage(nemesis: ModelNemesis, { from, to, term }: Message): void {
+  const { random, network } = nemesis;
+  const earlier = random
+    .pick([network.delayed, network.delivered])
+    .filter((old) => old.from === from && old.to === to && !isVote(old) && old.term < term);
+  if (earlier.length > 0) nemesis.deliver(random.pick(earlier));
+}
+
+/** Gives a member some old messages: usually delayed ones, and otherwise duplicates. */
+export function deliverLate(nemesis: ModelNemesis, member: NodeId): void {
+  if (nemesis.random.happens(rarely)) deliverDuplicates(nemesis, member);
+  else deliverDelayed(nemesis, member);
+}
+
+function deliverDuplicates(nemesis: ModelNemesis, member: NodeId): void {
+  const { term } = nemesis.node(member);
+  const received = nemesis.network.delivered.filter((old) => old.to === member && old.term <= term);
+  for (const message of received) if (nemesis.random.happens(sometimes)) nemesis.deliver(message);
+}
+
+/** Delivers one delayed message, or all that have something in common. */
+function deliverDelayed(nemesis: ModelNemesis, member: NodeId): void {
+  const { random, network } = nemesis;
+  const delayed = network.delayed.filter(({ to }) => to === member);
+  if (delayed.length === 0) return;
+
+  const prefersRare = delayed.some(isRare) && random.happens(sometimes);
+  const example = random.pick(prefersRare ? delayed.filter(isRare) : delayed);
+  const { term } = nemesis.node(member);
+  const isExample: MessageFilter = (message) => message === example;
+  const isReleased = random.pick<MessageFilter>([
+    (message) => message.term <= term,
+    (message) => message.from === example.from,
+    (message) => message.type === example.type,
+    isExample,
+    isExample,
+  ]);
+  const released = network.takeDelayed((message) => message.to === member && isReleased(message));
+  for (const message of released) nemesis.deliver(message);
+}

@@ -1,0 +1,128 @@
+/**
+ * Generates random executions, in the style of Jepsen: members restart, the network is partitioned, and
+ * messages are delayed, duplicated and reordered.
+ *
+ * The bugs of Raft need several elections and writes that each get only so far, and independent faults
+ * rarely line up in that way. So an execution is a sequence of *moves*, each of which takes several actions
+ * and reaches only some members. For example:
+ *
+ *     elect        member 1 wins with the vote of member 2, which also gets its first entry
+ *     propose      member 1 gets a write, and its messages reach nobody
+ *     elect        member 2 wins with the vote of member 3
+ *     deliverLate  member 3 gets the write that member 1 sent in the old term
+ *
+ * The probabilities throughout this directory are rough on purpose (see random.ts). They only make sure that
+ * some executions take each branch. A change to them changes what every seed finds, but no verdict's meaning.
+ */
+
+import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
+import { Random, rarely, sometimes, usually } from "#checker/core/random.ts";
+import { ScheduleRunner } from "#checker/model-check/methods/sampling/runner.ts";
+import type { ScheduleState } from "#checker/model-check/methods/sampling/schedule.ts";
+import { drawStart, type SamplingOptions } from "#checker/model-check/methods/sampling/starts.ts";
+import { pickDraw } from "#checker/model-check/methods/timeout-draws.ts";
+import { noNode, type NodeId } from "#model/raft/ids.ts";
+import type { ConcreteTimeoutStepFunction } from "#model/raft/inputs.ts";
+import { deliverLate, exchangeWithFaults } from "./deliveries.ts";
+import { contestElection, electSomeone } from "./election-moves.ts";
+import { pickGroup, pickMember } from "./groups.ts";
+import { divideJoint, leaveBehind } from "./membership-moves.ts";
+import { ModelNemesis } from "./nemesis.ts";
+import { isRare } from "./network.ts";
+import type { Move, RequestMove } from "./profile.ts";
+import { request } from "./requests.ts";
+
+export interface RandomExecution {
+  readonly runner: ScheduleRunner;
+  /** The state after each move. */
+  readonly states: readonly ScheduleState[];
+}
+
+/**
+ * Yields executions without end. They depend only on the arguments.
+ *
+ * @param invariants - An execution ends where it violates one of these.
+ */
+export function* generateExecutions(
+  options: SamplingOptions,
+  step: ConcreteTimeoutStepFunction,
+  invariants: readonly ClusterInvariant[] = [],
+): Generator<RandomExecution, never> {
+  const random = new Random(options.seed);
+  for (;;) {
+    const runner = new ScheduleRunner(drawStart(options, random), step, invariants);
+    const nemesis = new ModelNemesis(runner, random);
+    // The moves need every member. To restart one at once loses nothing, since it may then be idle for any time.
+    for (const { node } of runner.initial.members.filter(({ up }) => !up)) {
+      nemesis.draw = pickDraw(random);
+      nemesis.act("restart", node.id);
+    }
+    yield { runner, states: takeModelMoves(nemesis, drawMoveCount(random)) };
+  }
+}
+
+/** Draws the number of moves in an execution from an initial state. */
+export const drawMoveCount = (random: Random): number => 6 + random.drawInteger(20);
+
+/** Returns the state after each move. */
+export function takeModelMoves(nemesis: ModelNemesis, count: number): ScheduleState[] {
+  return Array.from({ length: count }, () => {
+    takeMove(nemesis);
+    return nemesis.execution;
+  });
+}
+
+/** Takes one move of the execution's profile. */
+export function takeMove(nemesis: ModelNemesis): void {
+  const { random, profile, network } = nemesis;
+  network.delayPending();
+  network.loseExcessMessages(random);
+  nemesis.draw = random.happens(profile.randomTimeouts) ? pickDraw(random) : 0;
+
+  const move = random.pick(profile.moves);
+  if (move === "elect") return electSomeone(nemesis);
+  if (move === "contest") return contestElection(nemesis);
+  if (move === "deliverLate") return deliverOldMessages(nemesis);
+
+  const member = pickMember(nemesis, getLeaderPercent(move));
+  if (member === undefined) return electSomeone(nemesis);
+  outwaitTransfer(nemesis, member);
+  if (move === "leaveBehind") return leaveBehind(nemesis, member);
+  if (move === "divideJoint") return divideJoint(nemesis, member);
+  return requestAndSpread(nemesis, move, member);
+}
+
+/** Returns how often a move should begin at a leader. */
+function getLeaderPercent(move: Move): number {
+  if (move === "tick" || move === "restart" || move === "pauseApply") return rarely;
+  return move === "input" ? sometimes : usually;
+}
+
+/** A pending transfer blocks all other requests until it times out, so this lets most of that time pass. */
+function outwaitTransfer(nemesis: ModelNemesis, member: NodeId): void {
+  for (let left = nemesis.rules.electionTick; left > 0; left -= 1) {
+    if (nemesis.node(member).leadTransferee === noNode) return;
+    if (nemesis.random.happens(usually)) nemesis.act("tick", member);
+  }
+}
+
+/** Gives a member a request, whose messages usually reach some group. */
+function requestAndSpread(nemesis: ModelNemesis, move: RequestMove, member: NodeId): void {
+  const { random } = nemesis;
+  request(nemesis, move, member);
+  if (random.happens(rarely)) return;
+  if (random.happens(rarely)) deliverLate(nemesis, member);
+
+  // A follower forwards requests, so the group forms around its leader.
+  const { lead } = nemesis.node(member);
+  exchangeWithFaults(nemesis, [member, ...pickGroup(nemesis, lead === noNode ? member : lead)]);
+}
+
+/** The move "deliverLate". It prefers the receiver of a rare message, and then a leader. */
+function deliverOldMessages(nemesis: ModelNemesis): void {
+  const { random, network, rules } = nemesis;
+  const rare = random.happens(sometimes) ? network.delayed.findLast(isRare) : undefined;
+  const member = rare?.to ?? pickMember(nemesis, sometimes) ?? random.pick(rules.members);
+  deliverLate(nemesis, member);
+  if (random.happens(sometimes)) exchangeWithFaults(nemesis, pickGroup(nemesis, member));
+}

@@ -1,0 +1,158 @@
+/**
+ * The *nemesis* (Jepsen's word) is the adversary that extends one random execution. This class holds the
+ * execution and its messages, and takes single actions. The moves that are built from those actions begin
+ * in moves.ts. For example, this lets member 1 campaign while member 3 is cut off:
+ *
+ *     nemesis.act("timeout", 1);
+ *     nemesis.flush((message) => isWithin([1, 2], message));
+ *
+ * An action that is not enabled is ignored, and so is every action after a violation. A move therefore
+ * need not test whether its actions have worked.
+ */
+
+import { sometimes, usually, type Random } from "#checker/core/random.ts";
+import type { ScheduleRunner } from "#checker/model-check/methods/sampling/runner.ts";
+import {
+  drawRestart,
+  type ScheduleAction,
+  type ScheduleState,
+} from "#checker/model-check/methods/sampling/schedule.ts";
+import { pickDraw } from "#checker/model-check/methods/timeout-draws.ts";
+import { awaitsDisk } from "#model/cluster/faults/power-loss.ts";
+import { isRollout } from "#model/cluster/variants/variant-modules.ts";
+import { asLogIndex, type NodeId } from "#model/raft/ids.ts";
+import type { Message } from "#model/raft/message.ts";
+import type { NodeState } from "#model/raft/node.ts";
+import type { RaftRules } from "#model/raft/rules.ts";
+import { ModelNetwork, type MessageFilter } from "./network.ts";
+import { drawModelProfile, type ModelProfile } from "./profile.ts";
+
+/** Is called after each action that has taken effect. */
+export type Observer = (nemesis: ModelNemesis) => void;
+
+/** The most messages that one exchange handles, since members may answer each other forever. */
+export const maxDeliveries = 64;
+
+export class ModelNemesis {
+  /** Selects the election timeouts of the next actions (see `ScheduleAction.draw`). Each move sets it. */
+  draw = 0;
+
+  #execution: ScheduleState;
+  #profile: ModelProfile | undefined;
+
+  constructor(
+    readonly runner: ScheduleRunner,
+    readonly random: Random,
+    private observer?: Observer,
+    readonly network = new ModelNetwork(),
+  ) {
+    this.#execution = runner.initial;
+  }
+
+  get execution(): ScheduleState {
+    return this.#execution;
+  }
+
+  get rules(): RaftRules {
+    return this.runner.rules;
+  }
+
+  /** It is drawn when it is first needed, because many forks are only stored. */
+  get profile(): ModelProfile {
+    return (this.#profile ??= drawModelProfile(this.runner.start.setup, this.random));
+  }
+
+  /** Returns the current state of a member. */
+  node(member: NodeId): NodeState {
+    return this.#execution.members[member - 1]!.node;
+  }
+
+  /** Returns a nemesis that continues from the same state, with a profile of its own. */
+  fork(observer?: Observer): ModelNemesis {
+    const copy = new ModelNemesis(this.runner, this.random, observer, this.network.copy());
+    copy.#execution = this.#execution;
+    return copy;
+  }
+
+  /** Reports the actions that `run` takes to another observer. */
+  withObserver(observer: Observer, run: () => void): void {
+    const usual = this.observer;
+    this.observer = observer;
+    try {
+      run();
+    } finally {
+      this.observer = usual;
+    }
+  }
+
+  /** Takes an action. The messages that it sends become pending. */
+  apply(action: ScheduleAction): void {
+    if (this.#execution.violated !== null) return;
+    const next = this.runner.extend(this.#execution, action);
+    if (next === null) return;
+    this.#execution = next;
+    this.network.send(next.lastSent);
+    // A stalled write never completes, so a member that waits for one can only lose power.
+    if (awaitsDisk(this.node(action.member))) this.losePower(action.member);
+    else this.observer?.(this);
+  }
+
+  /** Takes an action that has no further parameters. */
+  act(
+    kind: "tick" | "timeout" | "restart" | "propose" | "read" | "stallDisk",
+    member: NodeId,
+  ): void {
+    const { draw, rules, random } = this;
+    this.apply(
+      kind === "restart" ? drawRestart(member, draw, rules, random) : { kind, member, draw },
+    );
+  }
+
+  /** Lets a member take a snapshot. A library may end one at any applied entry, and not only at the newest. */
+  compact(member: NodeId): void {
+    const { draw, random } = this;
+    const { log, commit, applied = commit } = this.node(member);
+    const olderEntries = applied - log.base.last - 1;
+    if (olderEntries <= 0 || random.happens(sometimes))
+      return this.apply({ kind: "compact", member, draw });
+    const index = asLogIndex(log.base.last + 1 + random.drawInteger(olderEntries));
+    this.apply({ kind: "compact", member, draw, index });
+  }
+
+  /** Upgrades any number of a rollout's members. An execution has too few restarts to get that far by itself. */
+  upgradeSome(): void {
+    const { random, rules } = this;
+    if (!isRollout(rules)) return;
+    for (const member of random
+      .shuffle(rules.members)
+      .slice(random.drawInteger(rules.members.length + 1)))
+      this.apply({ kind: "restart", member, draw: pickDraw(random), upgrades: true });
+  }
+
+  deliver(message: Message): void {
+    this.network.recordDelivery(message);
+    this.apply({ kind: "deliver", member: message.to, draw: this.draw, message });
+  }
+
+  /**
+   * Goes through the pending messages in order, including those that are sent meanwhile. It delivers
+   * those that pass a test, and delays the others. Any beyond `limit` stay pending.
+   */
+  flush(passes: MessageFilter, limit = maxDeliveries): void {
+    const { network } = this;
+    for (let left = limit; left > 0 && network.pending.length > 0; left -= 1) {
+      const message = network.takeOldest();
+      if (passes(message)) this.deliver(message);
+      else network.delay(message);
+    }
+  }
+
+  /** Restarts a member if its disk has stalled, usually from a torn write if there is one. */
+  losePower(member: NodeId): void {
+    const torn = this.node(member).disk?.torn;
+    if (torn === undefined) return;
+    const isTorn = torn.length > 0 && this.random.happens(usually);
+    const writes = isTorn ? 1 + this.random.drawInteger(torn.length) : 0;
+    this.apply({ kind: "restart", member, draw: this.draw, writes });
+  }
+}

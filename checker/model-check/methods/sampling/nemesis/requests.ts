@@ -1,0 +1,103 @@
+/**
+ * Gives one member a client's request, a fault or a timeout, with random parameters. That is how most moves
+ * begin. The request "transfer", for example, asks the member to hand over to some random member. The
+ * messages that follow stay pending, and the caller decides who gets them.
+ */
+
+import { partition } from "es-toolkit";
+
+import { rarely, sometimes, type Random } from "#checker/core/random.ts";
+import { listArbitraryChanges } from "#model/cluster/requests/membership-changes.ts";
+import { listOwnInputs } from "#model/cluster/requests/own-inputs.ts";
+import type { NodeId } from "#model/raft/ids.ts";
+import { assertNever, type ConfChange } from "#model/raft/node.ts";
+import type { ModelNemesis } from "./nemesis.ts";
+import { isRequestMove, type RequestMove } from "./profile.ts";
+
+/** The most writes that arrive at once. */
+const maxBurst = 6;
+
+export function request(nemesis: ModelNemesis, kind: RequestMove, member: NodeId): void {
+  const { random, rules, draw } = nemesis;
+  const node = nemesis.node(member);
+  switch (kind) {
+    case "read":
+    case "restart":
+      return nemesis.act(kind, member);
+
+    case "compact":
+      return nemesis.compact(member);
+
+    case "tick":
+      return repeatUpTo(rules.electionTick, nemesis, kind, member);
+
+    case "propose":
+      return repeatUpTo(random.happens(rarely) ? maxBurst : 1, nemesis, kind, member);
+
+    case "timeout":
+      reportSomeSnapshots(nemesis, member);
+      return nemesis.act(kind, member);
+
+    case "transfer":
+      return nemesis.apply({ kind, member, draw, to: random.pick(rules.members) });
+
+    case "input": {
+      const inputs = listOwnInputs(rules, member);
+      if (inputs.length === 0) return;
+      return nemesis.apply({ kind, member, draw, ...random.pick(inputs) });
+    }
+
+    case "change": {
+      const changes = listArbitraryChanges(node, rules);
+      if (changes.length === 0) return;
+      return nemesis.apply({ kind, member, draw, change: pickChange(changes, random) });
+    }
+
+    case "pauseApply":
+      return nemesis.apply({ kind: node.isApplyPaused ? "resumeApply" : kind, member, draw });
+
+    case "stallDisk":
+      // A member has `disk` only once that has stalled.
+      if (node.disk) return nemesis.losePower(member);
+      nemesis.act(kind, member);
+      if (random.happens(sometimes))
+        nemesis.act(random.pick(["propose", "timeout"] as const), member);
+      return;
+
+    default:
+      return assertNever(kind);
+  }
+}
+
+/** Draws a move from the profile. If that begins with a request, the member gets it. */
+export function interrupt(nemesis: ModelNemesis, member: NodeId): void {
+  const move = nemesis.random.pick(nemesis.profile.moves);
+  if (isRequestMove(move)) request(nemesis, move, member);
+}
+
+/** Picks a single change as often as a step of joint consensus, however many of each there are. */
+export function pickChange(changes: readonly ConfChange[], random: Random): ConfChange {
+  const [single, joint] = partition(changes, (change) => "member" in change);
+  const isJoint = joint.length > 0 && (single.length === 0 || random.happens(sometimes));
+  return random.pick<ConfChange>(isJoint ? joint : single);
+}
+
+function repeatUpTo(most: number, nemesis: ModelNemesis, kind: "tick" | "propose", member: NodeId) {
+  for (let left = 1 + nemesis.random.drawInteger(most); left > 0; left -= 1)
+    nemesis.act(kind, member);
+}
+
+/** Tells a leader how some of its snapshots have fared. Until then, it sends those peers no entries. */
+function reportSomeSnapshots(nemesis: ModelNemesis, member: NodeId): void {
+  const { random, draw } = nemesis;
+  for (const { id: to, state } of nemesis.node(member).progress) {
+    if (state !== "snapshot" || !random.happens(sometimes)) continue;
+    nemesis.apply({
+      kind: "reportSnapshot",
+      member,
+      draw,
+      to,
+      hasFailed: random.happens(sometimes),
+    });
+  }
+}

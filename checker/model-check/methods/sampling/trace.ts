@@ -1,0 +1,133 @@
+/** Turns a schedule into a run of the model, and records that as a trace (see ../record-run.ts). */
+
+import { basename } from "node:path";
+
+import { maxBy } from "es-toolkit";
+
+import { findViolations } from "#checker/core/judge/invariants.ts";
+import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
+import {
+  withObservationFor,
+  isUserProperty,
+} from "#checker/core/properties/user-code/user-property.ts";
+import type { VariantSteps } from "#checker/core/variant-steps/step-call.ts";
+import { followStep, type RunStep } from "#checker/model-check/methods/follow-step.ts";
+import {
+  recordFollowed,
+  followRun,
+  allowFaults,
+  type FollowedRun,
+} from "#checker/model-check/methods/record-run.ts";
+import { overrideSearchConfig } from "#model/cluster/config.ts";
+import { startPath } from "#model/cluster/path.ts";
+import type { ModelSetup } from "#model/cluster/setup.ts";
+import { supports } from "#model/cluster/variants/unsupported.ts";
+import type { ConcreteTimeoutStepFunction } from "#model/raft/inputs.ts";
+import type { Message } from "#model/raft/message.ts";
+import { stepNode } from "#model/raft/step.ts";
+import { createReducedCluster } from "#model/reductions/compose.ts";
+import type { Trace } from "#traces/format/documents.ts";
+import { isJsonEqual } from "#traces/util/json-diff.ts";
+import { ScheduleRunner } from "./runner.ts";
+import type { FailingExecution } from "./shrinking/candidate.ts";
+
+/**
+ * Runs a counterexample in a model whose fault budgets are just large enough for it.
+ *
+ * @returns For each of `properties` that the model violates, the trace up to its first violation.
+ *   The steps in which the variant differs from its base are marked.
+ */
+export function recordCounterexamples(
+  counterexample: FailingExecution,
+  properties: readonly ClusterInvariant[],
+  variantSteps: VariantSteps,
+): Map<ClusterInvariant, Trace> {
+  const followed = followWhilePossible(counterexample, variantSteps.checked);
+  const observed = withObservationFor(properties, followed.cluster);
+  const traces = new Map<ClusterInvariant, Trace>();
+  for (const { invariant, ...found } of findViolations(observed, followed.path, properties)) {
+    if (isUserProperty(invariant))
+      found.claim = { ...found.claim, propertyFile: basename(invariant.origin) };
+    traces.set(invariant, recordFollowed(followed, found, variantSteps, found.claim.step));
+  }
+  return traces;
+}
+
+/** Follows a schedule, and then crashes the members that are down. */
+export function followSchedule(
+  failure: FailingExecution,
+  step: ConcreteTimeoutStepFunction,
+): FollowedRun {
+  const followed = followWhilePossible(failure, step);
+  const { length } = followed.path.steps;
+  if (length < followed.steps.length) throw new Error(`the model cannot repeat step ${length}`);
+  return followed;
+}
+
+/** Like {@link followSchedule}, but the path ends before the first step that the model lacks. */
+function followWhilePossible(
+  failure: FailingExecution,
+  step: ConcreteTimeoutStepFunction,
+): FollowedRun {
+  const { setup, isTimed } = failure.runner.start;
+  const steps = listRunSteps(failure, step);
+  const crashes = failure.down
+    .filter((member) => failure.execution.members[member - 1]!.up)
+    .map((member): RunStep => ({ action: { kind: "crash", member } }));
+  return followRun(setup, [...(isTimed ? addLosses(setup, steps) : steps), ...crashes]);
+}
+
+/** Runs a schedule once more, and lists the model's steps. A message that will arrive again is a duplicate. */
+export function listRunSteps(
+  { runner: { start, rules }, execution }: FailingExecution,
+  step: ConcreteTimeoutStepFunction,
+): RunStep[] {
+  const steps: RunStep[] = [];
+  // With the violated invariant, a timeout ends at the same tick as before, and a final panic is allowed.
+  const properties = execution.violated === null ? [] : [execution.violated];
+  new ScheduleRunner(start, step, properties, (each) => steps.push(each)).run(execution.schedule);
+
+  // Equal messages that arrive one after the other were then each sent on their own.
+  if (!supports(rules, "duplicates")) return steps;
+  return steps.map(({ action, call }, i) =>
+    action.kind === "deliver" && arrivesAgain(action.message, steps.slice(i + 1))
+      ? { action: { ...action, kind: "duplicate" }, call }
+      : { action, call },
+  );
+}
+
+/** Tests whether later steps deliver a message before they send another copy of it. */
+function arrivesAgain(message: Message, later: readonly RunStep[]): boolean {
+  for (const { action, call } of later) {
+    if (action.kind === "deliver" && isJsonEqual(action.message, message)) return true;
+    if (call?.result.sent.some((sent) => isJsonEqual(sent, message))) return false;
+  }
+  return false;
+}
+
+/**
+ * Inserts the losses of a timed schedule. There, an overdue message is simply never delivered. A trace does
+ * not let its receiver tick until it is lost. So this follows the steps once with unlimited losses, and notes
+ * where they are needed.
+ */
+function addLosses(setup: ModelSetup, steps: readonly RunStep[]): RunStep[] {
+  const { searchConfig, ...faulty } = allowFaults(setup, steps);
+  const lossy = overrideSearchConfig(searchConfig, { loss: searchConfig.bounds.capacity });
+  const path = startPath(createReducedCluster({ ...faulty, searchConfig: lossy }, stepNode));
+
+  const withLosses: RunStep[] = [];
+  for (const step of steps) {
+    const { kind, member } = step.action;
+    // The report of a snapshot takes the place of a tick.
+    const isTick = kind === "tick" || kind === "reportSnapshot";
+    while (!followStep(path, step) && isTick) {
+      const oldest = maxBy(path.state.localStates[member - 1]!.inbox, ({ age }) => age);
+      if (oldest === undefined) break;
+      const loss: RunStep = { action: { kind: "lose", member, message: oldest.message } };
+      if (!followStep(path, loss)) break;
+      withLosses.push(loss);
+    }
+    withLosses.push(step);
+  }
+  return withLosses;
+}

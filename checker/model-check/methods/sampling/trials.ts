@@ -1,0 +1,154 @@
+/**
+ * Tries the continuations that would turn a latent fault into a violation.
+ *
+ * Suppose that a leader has committed an entry that only it holds. No invariant is violated until a member
+ * without that entry is elected, and random moves may well repair the logs first. So after each move, the
+ * search looks for such a member, and elects it at once.
+ *
+ * Each *trial* runs on a fork of the execution, whose actions `observer` sees. It returns that fork if an
+ * invariant is violated, and otherwise discards it and returns null.
+ */
+
+import { maxBy } from "es-toolkit";
+
+import { rarely, sometimes, usually } from "#checker/core/random.ts";
+import { listOpenRequests } from "#model/cluster/requests/reads.ts";
+import { noNode, type NodeId } from "#model/raft/ids.ts";
+import { isElectionType, isMessageType, type Message } from "#model/raft/message.ts";
+import type { NodeState } from "#model/raft/node.ts";
+import { findMostCommitted, lacksCommittedEntry } from "./log-agreement.ts";
+import { elect } from "./nemesis/election-moves.ts";
+import { listSupporters, pickQuorum } from "./nemesis/groups.ts";
+import type { ModelNemesis, Observer } from "./nemesis/nemesis.ts";
+import { isRare, isWithin } from "./nemesis/network.ts";
+
+/** The first elections may only raise the candidate's term. */
+const electionsPerTrial = 3;
+
+/** The most old messages that a trial repeats, and the most that follow from a late one. */
+const maxTrialMessages = 8;
+
+/**
+ * Tries each election that must not succeed, but has enough supporters: that of a member which lacks a
+ * committed entry, and that of a second leader in a term.
+ */
+export function tryElections(nemesis: ModelNemesis, observer: Observer): ModelNemesis | null {
+  const { nodes } = nemesis.execution;
+  const mostCommitted = findMostCommitted(nodes);
+  const leaders = nodes.filter(({ role }) => role === "leader");
+  const leader = maxBy(leaders, ({ term }) => term);
+  const unaware = leader === undefined ? [] : nodes.filter(({ term }) => term < leader.term);
+
+  for (const node of nodes) {
+    let supporters = lacksCommittedEntry(node, mostCommitted)
+      ? listSupporters(nemesis, node)
+      : null;
+    if (unaware.includes(node)) supporters ??= listSupporters(nemesis, node, unaware);
+    if (supporters === null) continue;
+
+    const trial = nemesis.fork(observer);
+    for (let i = 0; i < electionsPerTrial; i += 1) elect(trial, node.id, supporters);
+    if (trial.execution.violated !== null) return trial;
+  }
+  return null;
+}
+
+/** Tries a read at a member that has missed a commit, with the old messages that could confirm it. */
+export function tryStaleRead(nemesis: ModelNemesis, observer: Observer): ModelNemesis | null {
+  const reader = pickStaleReader(nemesis);
+  if (reader === null) return null;
+  const { id, lead, term } = reader;
+  const { nodes } = nemesis.execution;
+  const trial = nemesis.fork(observer);
+  const { network } = trial;
+  network.delayPending();
+  const oldMessages = [...network.delayed, ...network.delivered].filter(
+    (message) => message.to === lead && message.term === term && !isElectionType(message.type),
+  );
+
+  // The read reaches the leader. Here and below, a module's own message may stand for any of etcd's.
+  trial.act("read", id);
+  if (id !== lead) trial.flush(({ type }) => type === "MsgReadIndex" || !isMessageType(type), 1);
+
+  // The leader may take an old response for a confirmation, or count a new one twice.
+  for (const message of oldMessages.slice(-maxTrialMessages)) trial.deliver(message);
+  if (trial.random.happens(sometimes)) network.send([...network.pending]);
+
+  // It gets real confirmations, but none from a later term, because that would depose it.
+  trial.flush(({ type, to }) => {
+    const mayConfirm = type.startsWith("MsgHeartbeat") || !isMessageType(type);
+    return type === "MsgReadIndexResp" || (mayConfirm && nodes[to - 1]!.term <= term);
+  });
+  return trial.execution.violated === null ? null : trial;
+}
+
+/** Picks a member that knows a leader but has missed a commit, preferably a leader. Often it picks none. */
+function pickStaleReader({
+  random,
+  execution: { nodes, clients },
+}: ModelNemesis): NodeState | null {
+  if (clients === undefined) return null;
+  const { committed } = clients;
+  const stale = nodes.filter(({ commit, lead }) => lead !== noNode && commit < committed);
+  if (stale.length === 0) return null;
+
+  const leader = stale.find(({ role }) => role === "leader");
+  if (leader === undefined) return random.happens(rarely) ? random.pick(stale) : null;
+  if (!random.happens(sometimes)) return null;
+  return random.happens(usually) ? leader : random.pick(stale);
+}
+
+/**
+ * Asks whether a member answers a read although it cannot reach a group that could elect a leader. If it
+ * does, that group elects one and commits, and the member is asked again.
+ */
+export function tryMinorityRead(nemesis: ModelNemesis, observer: Observer): ModelNemesis | null {
+  const { random } = nemesis;
+  const { nodes, clients } = nemesis.execution;
+  if (clients === undefined) return null;
+  const { id, lead } = random.pick(nodes);
+  if (nodes[lead - 1]?.role !== "leader") return null;
+
+  const others = nodes.filter((node) => node.id !== id && node.id !== lead);
+  const rival = random.shuffle(others).find((node) => listSupporters(nemesis, node, others));
+  if (rival === undefined) return null;
+  const group = pickQuorum(nemesis, rival.id, listSupporters(nemesis, rival, others)!);
+
+  const trial = nemesis.fork(observer);
+  const isAnswered = readWithout(trial, id, group);
+  if (isAnswered && elect(trial, rival.id, group)) {
+    trial.flush(({ to }) => group.includes(to));
+    readWithout(trial, id, group);
+  }
+  return trial.execution.violated === null ? null : trial;
+}
+
+/** Gives a member a read, of which a group hears nothing. Returns whether the read is answered. */
+function readWithout(trial: ModelNemesis, reader: NodeId, group: readonly NodeId[]): boolean {
+  trial.network.delayPending();
+  trial.act("read", reader);
+  trial.flush(({ to }) => !group.includes(to), 4 * trial.rules.members.length);
+  const loop = trial.execution.members[reader - 1]!.serverReads;
+  return loop !== undefined && listOpenRequests(loop).length === 0;
+}
+
+/**
+ * Delivers an old message, and some of the messages that it causes.
+ *
+ * @param hasDiffered - Tests whether the variant has differed from its base since the trial began.
+ */
+export function deliverAndFollowUp(
+  trial: ModelNemesis,
+  message: Message,
+  hasDiffered: () => boolean,
+): void {
+  trial.network.takeDelayed((delayed) => delayed === message);
+  trial.deliver(message);
+  if (isRare(message)) {
+    // A rare message often has its effect only through those that it causes.
+    trial.flush(() => true, maxTrialMessages);
+  } else if (hasDiffered() && trial.random.happens(sometimes)) {
+    const link = [message.from, message.to];
+    trial.flush((reply) => isWithin(link, reply), maxTrialMessages);
+  }
+}

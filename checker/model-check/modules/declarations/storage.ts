@@ -1,0 +1,173 @@
+/**
+ * Applies a module's `storage`, which says how the writes of a step reach the disk. For example, with
+ * `storage: { sync: () => "afterSend" }` a member can send its vote, lose power, and forget that vote.
+ *
+ * That matters only for writes which a power loss will undo. So a node has a `disk` field only once its
+ * disk has stalled (see model/raft/disk.ts), and until then the functions of `storage` are not called.
+ * They run inside the module's step, and so are audited with it.
+ */
+
+import { isPlainObject } from "es-toolkit";
+
+import { HelperCallError } from "#checker/model-check/modules/step/helper-calls.ts";
+import type { ModuleDeclarations, ModuleStep } from "#checker/model-check/modules/types.ts";
+import { applyStall, syncPoints, withoutDisk, type Storage } from "#model/raft/disk.ts";
+import type { StepFunctionCall } from "#model/raft/inputs.ts";
+import { lastIndex } from "#model/raft/log.ts";
+import type { NodeState } from "#model/raft/node.ts";
+import { copyNode, copyWith } from "#model/raft/update.ts";
+import { UsageError } from "#traces/util/usage-error.ts";
+
+/** Lets a stalled disk act on a module's step as a whole, and not on each of its calls of `base`. */
+export function withStorage(
+  step: ModuleStep,
+  { storage: declared = {}, durable = [] }: Pick<ModuleDeclarations, "storage" | "durable">,
+): ModuleStep {
+  const storage = validateResults(declared as Storage, durable);
+
+  return (node, input, rules, base) => {
+    const { disk } = node;
+    if (disk === undefined) return step(node, input, rules, base);
+
+    const result = step(node, input, rules, (each, ...rest) => {
+      const next = base(withoutDisk(each), ...rest);
+      // A node without its disk would tell the module that everything is synced.
+      return copyWith(next, { node: copyNode(next.node, { disk }) });
+    });
+    // A malformed result is passed on unchanged, for contract.ts to report.
+    const isResult =
+      isPlainObject(result) && isPlainObject(result.node) && Array.isArray(result.sent);
+    return isResult ? applyStall(node, result, rules, storage) : result;
+  };
+}
+
+/**
+ * Refuses a counterexample in which `sync` lets a leader commit an entry in the step that appends it, as a sole
+ * voter does. A power loss then undoes that commit. Whether that harms anyone depends on when the library
+ * answers its client, which "afterSend" does not say.
+ */
+export function rejectCommitBeforeSync(
+  { file, module }: { readonly file: string; readonly module: ModuleDeclarations },
+  calls: readonly StepFunctionCall[],
+  property: string,
+): void {
+  if (module.storage?.sync === undefined || !propertiesOfCommits.includes(property)) return;
+  if (!calls.some(commitsBeforeSync)) return;
+  throw new UsageError(
+    `${file}: storage.sync() returns "afterSend" for a step in which a leader appends an entry and commits it, so it is open whether a client learns of the commit before the sync. ` +
+      'If the library answers only after the sync, declare rules: { fsync: "parallel" } instead of sync(), or return "beforeSend" for such a step. ' +
+      'If it answers at once, declare rules: { fsync: "parallelWithCommit" }.',
+  );
+}
+
+/** A violation of any other, such as a panic after a torn write, is one whatever a client has seen. */
+const propertiesOfCommits = [
+  "StateMachineSafety",
+  "LeaderCompleteness",
+  "CommitMonotonic",
+  "CommittedEntriesSurvive",
+  "LinearizableReads",
+];
+
+const commitsBeforeSync = ({ node: before, result: { node } }: StepFunctionCall): boolean =>
+  node.role === "leader" && node.disk?.status === "awaited" && node.commit > lastIndex(before.log);
+
+/** Says why a value is not a valid `storage` field, or returns null. */
+export function findStorageProblem(storage: unknown): string | null {
+  if (storage === undefined) return null;
+  if (!isPlainObject(storage)) return "storage: expected an object with sync, writes or holds";
+  for (const [name, value] of Object.entries(storage)) {
+    if (!["sync", "writes", "holds"].includes(name))
+      return `storage.${name}: unknown field; expected sync, writes or holds`;
+    if (typeof value !== "function") return `storage.${name}: expected a function`;
+  }
+  return null;
+}
+
+/** Makes each function throw if its result has the wrong form. contract.ts checks the written values. */
+function validateResults(storage: Storage, durable: readonly string[]): Storage {
+  const sync: Storage["sync"] = (before, after) => {
+    const point = storage.sync!(before, after);
+    if (syncPoints.includes(point)) return point;
+    return reject("sync", describeValue(point), '"beforeSend", "afterSend" or "background"');
+  };
+  const writes: Storage["writes"] = (before, after) => {
+    const list = storage.writes!(before, after);
+    if (!isArrayOfObjects(list))
+      reject("writes", describeValue(list), "an array of objects, such as [{ term }, { vote }]");
+    for (const write of list) assertStoredFields(write, after, durable);
+    return list;
+  };
+  const holds: Storage["holds"] = (message, before, after) => {
+    const isHeld = storage.holds!(message, before, after);
+    return typeof isHeld === "boolean"
+      ? isHeld
+      : reject("holds", describeValue(isHeld), "true or false");
+  };
+  return {
+    ...(storage.sync && { sync }),
+    ...(storage.writes && { writes }),
+    ...(storage.holds && { holds }),
+  };
+}
+
+const isArrayOfObjects = (value: unknown): boolean =>
+  Array.isArray(value) && Array.from(value).every(isPlainObject);
+
+/** The fields of a node that a disk always has, and those that only some nodes have. */
+const requiredFields = ["term", "vote", "log", "commit"] as const;
+const storedFields = [...requiredFields, "applied", "own"];
+
+/**
+ * Rejects a write of a volatile field, as in `{ lead }`, since its author must expect that to survive a
+ * crash. But `{ ...after, vote: 0 }` and `{ own: after.own }` name no such field, and are natural ways to
+ * store all that can be stored. So a write may have volatile fields as part of a whole node or `own`.
+ */
+function assertStoredFields(
+  write: Partial<NodeState>,
+  after: NodeState,
+  durable: readonly string[],
+): void {
+  // No disk stores these two fields, and every node has them.
+  const isWholeNode = "id" in write && "role" in write;
+  // A spread of the node before the step may have optional fields that `after` lacks.
+  const nodeFields = [...Object.keys(after), "disk", "reads", "isApplyPaused"];
+  const allowed = isWholeNode ? [...storedFields, ...nodeFields] : storedFields;
+  const unknown = Object.keys(write).find((name) => !allowed.includes(name));
+  if (unknown !== undefined)
+    reject("writes", `the field "${unknown}"`, `only ${storedFields.join(", ")}`);
+
+  const missing = requiredFields.find((name) => name in write && write[name] === undefined);
+  if (missing !== undefined) reject("writes", `${missing}: undefined`, "the value to store");
+
+  const { own = {} } = write;
+  assertStoredOwnFields(own, Object.keys(after.own ?? {}), durable, isWholeNode);
+}
+
+function assertStoredOwnFields(
+  own: unknown,
+  allFields: readonly string[],
+  durable: readonly string[],
+  isWholeNode: boolean,
+): void {
+  if (!isPlainObject(own)) reject("writes", `own: ${describeValue(own)}`, "an object");
+
+  const isWholeOwn = allFields.every((name) => name in own);
+  // If no field is durable, `{ own: after.own }` stores nothing, which its author cannot have meant.
+  const mayHaveVolatileFields = isWholeOwn && (isWholeNode || durable.length > 0);
+  const allowed = mayHaveVolatileFields ? allFields : durable;
+  const volatile = Object.keys(own).find((name) => !allowed.includes(name));
+  if (volatile !== undefined)
+    reject("writes", `the field "own.${volatile}"`, "only those in variant.durable");
+}
+
+function describeValue(value: unknown): string {
+  if (Array.isArray(value))
+    return `an array with ${typeof value.find((item) => !isPlainObject(item))} items`;
+  if (typeof value === "object" && value !== null) return "an object";
+  return typeof value === "string" ? JSON.stringify(value) : String(value);
+}
+
+function reject(name: keyof Storage, got: string, expected: string): never {
+  throw new HelperCallError(`storage.${name}() returned ${got}; expected ${expected}`);
+}

@@ -1,0 +1,152 @@
+/** Draws one run: where it starts, its moves, and whether it ends with a recovery. */
+
+import { maxMembers } from "#checker/real-code/protocol/schema.ts";
+import { drawSeed } from "#checker/real-code/run/calm-cluster.ts";
+import type { Setup } from "#checker/real-code/run/schedule.ts";
+import { rarely, sometimes, usually, type Random } from "#checker/core/random.ts";
+import { chaseRead, Chaser, write } from "./chases.ts";
+import {
+  passTime,
+  deliverRareMessages,
+  followAnswers,
+  spread,
+  spreadAndPump,
+} from "./deliveries.ts";
+import { duel, echo, electSomebody, runElection } from "./elections.ts";
+import { recoverIfUnusual, recoverWithTasks } from "./endings.ts";
+import type { Nemesis } from "./nemesis.ts";
+import { comeBack, playInterlude, pileUp, straggle, usurp } from "./plots.ts";
+import type { MoveName } from "./profile.ts";
+import { drawRequest, relieve, submitRequest } from "./requests.ts";
+
+/** Three voters find most bugs soonest. Some need four or five. */
+const defaultSizes: readonly number[] = [3, 3, 3, 3, 3, 3, 3, 3, 5, 5, 5, 5, 4, 4, 2, 1];
+
+const recoveredPercent = 15;
+
+/** These moves are as likely to matter at a follower. */
+const movesForAnyMember: readonly MoveName[] = ["restart", "stall", "compact"];
+
+const plots = {
+  usurp,
+  comeback: comeBack,
+  straggler: straggle,
+  backlog: pileUp,
+  interlude: playInterlude,
+};
+
+const isPlot = (move: MoveName): move is keyof typeof plots => move in plots;
+
+export function drawSetup(random: Random, sizes = defaultSizes, hasSpares: boolean): Setup {
+  const voters = random.pick(sizes);
+  const spares = hasSpares ? random.pick([0, 0, 1, 2]) : 0;
+  return { members: Math.min(maxMembers, voters + spares), voters, seed: drawSeed(random) };
+}
+
+/** Takes random moves in a cluster that has just started. */
+export async function takeFirstMoves(nemesis: Nemesis): Promise<void> {
+  const { random } = nemesis;
+  nemesis.chase = new Chaser(nemesis).chase;
+  if (nemesis.profile.moves.includes("addLearner") && random.happens(sometimes))
+    await beginWithLearner(nemesis);
+  for (const id of nemesis.members)
+    if (random.happens(nemesis.profile.slowMember)) await nemesis.act("stall", id);
+  await takeMoves(nemesis, 2 + random.drawInteger(12));
+}
+
+/** Follows up the last step of a run, and takes a few random moves. */
+export async function takeFurtherMoves(nemesis: Nemesis): Promise<void> {
+  nemesis.chase = new Chaser(nemesis).chase;
+  await followLastStep(nemesis);
+  await takeMoves(nemesis, nemesis.random.drawInteger(6));
+}
+
+/** A recovery may follow any of the moves, and ends the run. */
+async function takeMoves(nemesis: Nemesis, count: number): Promise<void> {
+  const { random } = nemesis;
+  for (let left = count; left > 0; left -= 1) {
+    await nemesis.beginMove();
+    await chaseRead(nemesis);
+    await takeMove(nemesis, random.pick(nemesis.profile.moves));
+    await nemesis.chase();
+    await relieveStalled(nemesis);
+    if (await recoverIfUnusual(nemesis)) return;
+  }
+  if (random.happens(recoveredPercent)) await recoverWithTasks(nemesis);
+}
+
+/** Few runs would otherwise make their moves beside a learner that has caught up. */
+async function beginWithLearner(nemesis: Nemesis): Promise<void> {
+  const { members, run } = nemesis;
+  if (members.length === run.setup.voters || !(await runElection(nemesis, 1, members, 3))) return;
+  await write(nemesis, members);
+  await nemesis.act("addLearner", 1, members.length);
+  await passTime(nemesis, members, 2);
+}
+
+/** A member that waits for its disk takes no part in the moves, so most such stalls must soon end. */
+async function relieveStalled(nemesis: Nemesis): Promise<void> {
+  const { run, random, profile } = nemesis;
+  for (const member of [...run.stalled]) {
+    if (!random.happens(profile.slowJobs.includes("write") ? sometimes : rarely / 2)) continue;
+    await relieve(nemesis, member);
+    await spread(nemesis, nemesis.pickGroup(member));
+  }
+}
+
+async function followLastStep(nemesis: Nemesis): Promise<void> {
+  const { run, random } = nemesis;
+  nemesis.moveStart = run.nextStepId - random.pick([1, 1, 10]);
+
+  if (nemesis.may("random/rare") && random.happens(rarely)) return deliverRareMessages(nemesis);
+  const { member, message } = run.steps.at(-1)!;
+  if (!nemesis.isStream && random.happens(sometimes)) await followAnswers(nemesis, message?.from);
+  else if (random.happens(usually))
+    await spreadAndPump(nemesis, member, [...nemesis.pickGroup(member), message?.from ?? member]);
+}
+
+async function takeMove(nemesis: Nemesis, move: MoveName): Promise<void> {
+  const { random, members } = nemesis;
+  nemesis.ingredients.push(`random/${move}`);
+  if (move === "duel") return duel(nemesis);
+  if (move === "echo") return echo(nemesis);
+
+  if (isPlot(move)) {
+    const leader = nemesis.findNewestLeader() ?? (await electSomebody(nemesis))?.[0];
+    if (leader !== undefined) await plots[move](nemesis, leader);
+    return;
+  }
+
+  const leaders = nemesis.listLeaders();
+  const wantsLeader = random.happens(movesForAnyMember.includes(move) ? sometimes : usually);
+  if (wantsLeader && leaders.length === 0) return elect(nemesis);
+
+  const member = random.pick(wantsLeader ? leaders : members);
+  if (move === "rare") return deliverRareMessages(nemesis);
+
+  const voters = nemesis.run.votersOf(member);
+  await submitRequest(nemesis, move, member);
+  if (random.happens(usually)) await spreadAndPump(nemesis, member, nemesis.pickGroup(member));
+
+  // New voters matter once they have committed something.
+  if (nemesis.run.votersOf(member).length !== voters.length && random.happens(sometimes)) {
+    await nemesis.beginMove();
+    await submitRequest(nemesis, "propose", member);
+    await spreadAndPump(nemesis, member, nemesis.pickQuorum(member));
+  }
+}
+
+/** Takes the place of a move that needs a leader. The new leader may get a request before it has committed anything of its own. */
+async function elect(nemesis: Nemesis): Promise<void> {
+  const { random } = nemesis;
+  const voters = await electSomebody(nemesis);
+  if (voters === null) return;
+
+  const leader = voters[0]!;
+  await chaseRead(nemesis);
+  if (random.happens(rarely))
+    await submitRequest(nemesis, drawRequest(nemesis, ["read", "add", "remove"]), leader);
+  if (!random.happens(usually)) return;
+  const group = random.happens(sometimes) ? voters : nemesis.pickGroup(leader);
+  await spreadAndPump(nemesis, leader, group);
+}

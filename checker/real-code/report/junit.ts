@@ -1,0 +1,90 @@
+/** Words the results of `test` and `replay` for JUnit. checker/verdict decides which of those cases fail. */
+
+import type { SavedRun } from "#checker/real-code/failures/saved-run.ts";
+import { formatResultsAsJunit, type WordedResult } from "#checker/verdict/junit.ts";
+import { toPlainLine } from "#traces/util/escape.ts";
+import { listNamedProperties, listTestResults, type TestResult } from "./results.ts";
+import { formatRunTable } from "./run-table.ts";
+import type { ReplayReport, TestReport } from "./schema.ts";
+import {
+  describeFailure,
+  describeKnown,
+  describeSearch,
+  formatReplayCommand,
+  stateTestHeadline,
+} from "./wording.ts";
+
+const success = "none found";
+
+/** @param runs - The run of each of the report's failures. */
+export function formatTestJunit(report: TestReport, runs: readonly SavedRun[]): string {
+  const [search, ...others] = listTestResults(report);
+  const results = [
+    {
+      ...search!,
+      message: `UNKNOWN: ${stateTestHeadline(report)}`,
+      output: describeSearch(report).join(" "),
+    },
+    ...others.map((result) => wordResult(result, report, runs)),
+  ];
+  const group = {
+    label: "quorate test",
+    success,
+    named: listNamedProperties(report),
+    results,
+  } as const;
+  return formatResultsAsJunit([group], Number(report.run["seconds"]));
+}
+
+function wordResult(
+  result: TestResult,
+  report: TestReport,
+  runs: readonly SavedRun[],
+): WordedResult {
+  const { property, failure, reason } = result;
+  const output =
+    report.known
+      ?.filter((each) => each.property === property)
+      .map((each) => `Known: ${describeKnown(each)}`)
+      .join("\n") ?? "";
+  if (failure === undefined)
+    return { ...result, output, message: reason ? `not checked, ${reason}` : "" };
+
+  const position = report.failures.filter((each) => each.property === property).indexOf(failure);
+  const title = position === 0 ? property : `${property} (${position + 1})`;
+  const run = runs[report.failures.indexOf(failure)];
+  return { ...result, title, output, ...wordFailure(failure, describeFailure(failure), run) };
+}
+
+/** @param runs - The failing run of each result that has one. */
+export function formatReplayJunit(
+  report: ReplayReport,
+  runs: readonly (SavedRun | undefined)[],
+): string {
+  // Each file has an answer of its own, however another one with the same property has fared.
+  const groups = report.results.map((result, i) => {
+    const worded = {
+      ...result,
+      title: toPlainLine(result.file),
+      ...wordFailure(result, result.reason, runs[i]),
+    };
+    return { label: "quorate replay", success, results: [worded] } as const;
+  });
+  return formatResultsAsJunit(groups, Number(report.run["seconds"]));
+}
+
+function wordFailure(
+  { verdict, file }: { verdict: string; file?: string },
+  text: string,
+  run: SavedRun | undefined,
+): Pick<WordedResult, "message" | "details"> {
+  const message = verdict === "unknown" ? `UNKNOWN: ${text}` : text;
+  const paragraphs = [
+    [message],
+    run ? formatRunTable(run) : [],
+    run?.errorOutput ?? [],
+    file === undefined ? [] : [formatReplayCommand(file)],
+  ];
+  const details = paragraphs.filter(({ length }) => length > 0).map((lines) => lines.join("\n"));
+  return { message, details: details.join("\n\n") };
+}

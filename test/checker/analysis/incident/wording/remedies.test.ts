@@ -1,0 +1,39 @@
+/** Tests what the results of the remedies mean for the screen and the exit code. */
+
+import { expect, test } from "vitest";
+
+import type { Verdict } from "#checker/verdict/result.ts";
+import type { Result } from "#checker/model-check/check/result.ts";
+import { judgeIncident } from "#checker/analysis/incident/incident.ts";
+import { describeRemedies } from "#checker/analysis/incident/wording/remedies.ts";
+import { builtInScenarios } from "#model/cluster/scenarios/catalog.ts";
+import { explainLogs, getVariantByName } from "#test/checker/analysis/incident/helpers.ts";
+import { bootstrap, writeLogs } from "#test/checker/analysis/incident/script.ts";
+
+const search = { kind: "scenario", id: "scenario", where: "in the scenario" } as const;
+const toResult = (property: string, verdict: Verdict) => ({ search, property, verdict }) as Result;
+
+test.for<[Verdict, Verdict[], RegExp, string]>([
+  ["holds", ["holds", "vacuous"], /^Every interleaving.*Safety holds/, "pass"],
+  ["violated", ["holds"], /up to the first livelock/, "pass"],
+  ["unknown", ["holds"], /^Some interleavings/, "unknown"],
+  ["holds", ["vacuous"], /No execution puts safety to the test/, "unknown"],
+  ["holds", ["holds", "none found"], /Safety is unknown/, "unknown"],
+  ["not checked", ["unknown", "violated"], /ElectionSafety is violated/, "fail"],
+])("liveness %s with safety %j", async ([liveness, safety, text, answer]) => {
+  const report = await explainLogs(writeLogs(...bootstrap));
+  const remedy = {
+    id: "none",
+    label: "as it was",
+    variant: getVariantByName("etcd-3.4"),
+    scenario: builtInScenarios[0]!,
+    stableLeader: toResult("EventuallyStableLeader", liveness),
+    safety: safety.map((verdict) => toResult("ElectionSafety", verdict)),
+    rounds: undefined,
+    slowest: undefined,
+    recovery: undefined,
+  } as const;
+  const remedies = describeRemedies([remedy], { fixes: [], hasPreVote: false });
+  expect(remedies.checked.join(" ")).toMatch(text);
+  expect(judgeIncident({ ...report, remedies })).toBe(answer);
+});

@@ -1,0 +1,64 @@
+/** Takes a run through answers that a test dictates, so that a check can be tried without a library. */
+
+import type { Lane } from "#checker/real-code/protocol/pool.ts";
+import type { AdapterAnswer, Command, Hello } from "#checker/real-code/protocol/schema.ts";
+import { Run } from "#checker/real-code/run/run.ts";
+import type { StepOp } from "#checker/real-code/run/schedule.ts";
+
+/** A command such as "propose 7 at 1", and what it changes in that member's answer. "deliver" takes the last message. */
+export type ScriptLine = readonly [command: string, changes?: Partial<AdapterAnswer>];
+
+/** Any message, which makes a member's term and vote known to others. */
+export const sends = { sent: [{ to: 1, type: "Message", body: 0 }] };
+
+const noEvents = { sent: [], acked: [], refused: [], unknown: [], reads: [] };
+
+/**
+ * Members 1 to 3 are voters. There is a spare if a command goes to member 4.
+ *
+ * @param drive - Takes further steps, which change nothing.
+ * @param appliesWrites - If set, each member's next answer has applied all writes.
+ */
+export async function runScript(
+  script: readonly ScriptLine[],
+  hello: Partial<Hello> = {},
+  drive?: (run: Run) => Promise<void>,
+  appliesWrites = false,
+) {
+  const commands: Command[] = [];
+  const answers: Partial<AdapterAnswer>[] = [];
+  let changes: Partial<AdapterAnswer> | undefined;
+  const answer = (command: Command): string => {
+    const { op, member } = command;
+    commands.push(command);
+    if (op === "reset") return "{}";
+    answers[member] = { applied: [], leader: false, ...answers[member], ...noEvents, ...changes };
+    const applied = commands.filter(({ op }) => op === "propose").map(({ arg }) => arg);
+    return JSON.stringify({ ...answers[member], ...(appliesWrites && { applied }) });
+  };
+  const lane = { ask: (batch: readonly Command[]) => Promise.resolve(batch.map(answer)) };
+
+  const run = new Run(
+    lane as unknown as Lane,
+    { members: script.some(([command]) => command.includes("at 4")) ? 4 : 3, voters: 3, seed: 0 },
+    {
+      hello: { electionTicks: 2, network: "any", ops: [], ...hello },
+      skip: [],
+      patience: 10,
+      budget: { left: Infinity },
+    },
+  );
+  await run.execute(async () => {
+    for (const line of script) {
+      const [, op, arg = op === "tick" ? 1 : 0, member] = /^(\w+) (?:(\d+) )?at (\d)$/.exec(
+        line[0],
+      )!;
+      changes = line[1];
+      if (op === "deliver") await run.deliver(run.network.sent.at(-1)!, 0);
+      else await run.act(op as StepOp, Number(member), 0, Number(arg));
+    }
+    changes = undefined;
+    await drive?.(run);
+  });
+  return { run, commands };
+}

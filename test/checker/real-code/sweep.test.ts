@@ -1,0 +1,290 @@
+/** The sweep tries what it says, and a clean search says what it has not reached. */
+
+import { sumBy } from "es-toolkit";
+import { expect, test } from "vitest";
+
+import { lastIndexOf } from "#checker/real-code/run/member-state.ts";
+import type { Run } from "#checker/real-code/run/run.ts";
+import type { Step } from "#checker/real-code/run/schedule.ts";
+import type { SearchOptions } from "#checker/real-code/random/search.ts";
+import { sweepFaultNames } from "#checker/real-code/injection/faults.ts";
+import { sweepScenarios } from "#checker/real-code/injection/scenarios.ts";
+import { getTestSeed } from "#test/support/seeded.ts";
+import { extendedTest, slowTest } from "#test/support/suite.ts";
+import { neededBy } from "#test/tools/real-code/needed-by.ts";
+import { searchCommand } from "#test/tools/real-code/search.ts";
+import { searchWithAdapter, testAdapter, textbookCommand, toyCommand, unwrap } from "./toy.ts";
+
+async function collectRuns(
+  command: string[],
+  options: Pick<SearchOptions, "seed" | "steps"> & Partial<SearchOptions>,
+) {
+  const runs: { run: Run; ingredients: string }[] = [];
+  const result = await searchCommand(command, {
+    without: ["random"],
+    onRun: (run, ingredients) =>
+      runs.push({ run, ingredients: ingredients.join().replaceAll("sweep/", "") }),
+    ...options,
+  });
+  expect(result.failures.map(({ run }) => run.violation!.message)).toStrictEqual([]);
+  return { ...result, runs };
+}
+
+const nameStep = ({ op, member, message, job }: Step): string =>
+  `${message?.type ?? job?.kind ?? op} ${member}`;
+
+/** Lists what lies between the second write, which begins the scenario "a write", and the first restart. */
+function listStepsBeforeRestart({ steps }: Run): string {
+  const start = steps.findIndex(({ op, arg }) => op === "propose" && arg === 2);
+  const end = steps.findIndex(({ op }) => op === "restart");
+  return steps.slice(start, end).map(nameStep).join(", ");
+}
+
+const onlyFaults = (...names: string[]): SearchOptions["without"] => [
+  "random",
+  ...sweepFaultNames
+    .filter((name) => !names.includes(name))
+    .map((name) => `sweep/${name}` as const),
+];
+
+slowTest("a member restarts after each step of a write, and the count says so", async (context) => {
+  const options = { seed: getTestSeed(context), steps: 12_000, members: [2] };
+  const { runs, sweep } = await collectRuns(toyCommand(), {
+    ...options,
+    without: onlyFaults("restart"),
+  });
+
+  const swept = runs.filter(({ ingredients }) => ingredients.startsWith("a write,restart"));
+  expect([...new Set(swept.map(({ run }) => listStepsBeforeRestart(run)))].sort()).toStrictEqual([
+    "propose 1",
+    "propose 1, Append 2",
+    "propose 1, Append 2, Stored 1",
+    "propose 1, Append 2, Stored 1, tick 1",
+    "propose 1, Append 2, Stored 1, tick 1, tick 2, Append 2",
+  ]);
+  expect(sweep!.scenarios.find(({ name }) => name === "a write")).toMatchObject({
+    points: 5,
+    tried: 5,
+  });
+});
+
+slowTest("a sole voter crashes before and after each job of a write", async (context) => {
+  const { runs } = await collectRuns(textbookCommand("plain"), {
+    seed: getTestSeed(context),
+    steps: 10_000,
+    members: [1],
+    without: [...onlyFaults("restart"), "compact"],
+  });
+  const swept = runs.filter(({ ingredients }) => ingredients.startsWith("a write,restart"));
+  expect([...new Set(swept.map(({ run }) => listStepsBeforeRestart(run)))].sort()).toStrictEqual([
+    "propose 1",
+    "propose 1, write 1",
+    "propose 1, write 1, apply 1",
+  ]);
+});
+
+slowTest.for([
+  ["lists its jobs", []],
+  ["only stalls", ["finish"]],
+] as const)("a leader that %s loses a write that its follower has", async ([, lacks], context) => {
+  const { runs } = await collectRuns(textbookCommand("plain", "sendsEarly"), {
+    seed: getTestSeed(context),
+    steps: 15_000,
+    members: [2],
+    without: [...onlyFaults("lost write"), ...lacks],
+  });
+  const logLengths = runs
+    .filter(({ ingredients }) => ingredients === "a write,lost write")
+    .map(({ run }) => {
+      const restart = run.observations.findIndex(({ order }) => order.step?.op === "restart");
+      const past = run.observations.slice(0, restart + 1);
+      const states = [1, 2].map((id) => past.findLast(({ member }) => member === id)!.after);
+      return `${past.at(-1)!.member}: ${states.map(({ log }) => lastIndexOf(log!)).join()}`;
+    });
+  expect(logLengths).toContain("1: 3,4");
+});
+
+slowTest(
+  "followers that answer only in a tick commit writes before a recovery",
+  async (context) => {
+    const countCommits = async (...switches: string[]): Promise<number> => {
+      const { runs } = await collectRuns(textbookCommand("plain", ...switches), {
+        seed: getTestSeed(context),
+        steps: 20_000,
+        members: [3],
+        without: ["sweep"],
+      });
+      const duringFaults = runs.flatMap(({ run }) =>
+        run.observations.filter(({ step }) => step <= (run.recovery?.start ?? Infinity)),
+      );
+      return duringFaults.filter(
+        ({ before, after }) => after.isLeader && after.commit! > before.commit!,
+      ).length;
+    };
+    expect(await countCommits("answersInTick")).toBeGreaterThan((await countCommits()) / 2);
+  },
+);
+
+slowTest("each scenario comes about, and each fault strikes", async (context) => {
+  const options = { seed: getTestSeed(context), steps: 30_000 };
+  const { runs, sweep } = await collectRuns(textbookCommand("plain"), options);
+  const reached = sweep!.scenarios.filter(({ cameAbout }) => cameAbout);
+  expect(reached.map(({ name }) => name)).toStrictEqual(sweepScenarios.map(({ name }) => name));
+
+  const struck = new Set(runs.flatMap(({ ingredients }) => ingredients.split(",")));
+  expect(sweepFaultNames.filter((name) => !struck.has(name))).toStrictEqual([]);
+  expect(sumBy(sweep!.scenarios, ({ tried }) => tried)).toBeLessThan(runs.length);
+});
+
+slowTest(
+  "each race comes about with four voters, unless a stream rules it out",
+  async (context) => {
+    const options = { seed: getTestSeed(context), steps: 20_000, members: [4] };
+    const { sweep } = await collectRuns(textbookCommand("plain", "network=stream"), options);
+    const reached = sweep!.scenarios.filter(({ cameAbout }) => cameAbout).map(({ name }) => name);
+    expect(reached).toEqual(
+      expect.arrayContaining([
+        "two removals, applied late",
+        "two snapshots at once",
+        "repairing an unwritten log",
+        "rivals that ask for removals",
+      ]),
+    );
+    expect(sweep!.scenarios.map(({ name }) => name)).not.toContain("a needless snapshot");
+  },
+);
+
+slowTest("a scenario's candidate wins although leases outlast half a timeout", async (context) => {
+  const command = textbookCommand("plain", "checkQuorum", "preVote", "closeTimeouts", "longLeases");
+  const { sweep } = await collectRuns(command, {
+    seed: getTestSeed(context),
+    steps: 10_000,
+    members: [3],
+  });
+  const reached = sweep!.scenarios.filter(({ cameAbout }) => cameAbout).map(({ name }) => name);
+  expect(reached).toEqual(expect.arrayContaining(["a new leader", "repairing a log"]));
+});
+
+slowTest("a scenario's elections begin with a timeout, or with a transfer", async (context) => {
+  const { runs } = await collectRuns(textbookCommand("plain"), {
+    seed: getTestSeed(context),
+    steps: 20_000,
+    members: [3],
+    without: onlyFaults("restart"),
+  });
+  const beginnings = runs
+    .filter(({ ingredients }) => ingredients.startsWith("repairing"))
+    .map(
+      ({ run }) =>
+        run.steps.find(({ op, member }) => op === "transfer" || (op === "timeout" && member === 2))
+          ?.op,
+    );
+  expect(new Set(beginnings)).toStrictEqual(new Set(["timeout", "transfer"]));
+});
+
+extendedTest("each risky situation comes about in the textbook Raft", async (context) => {
+  const options = `--steps 300000 --seed ${getTestSeed(context)}`;
+  const { situations } = await searchWithAdapter(options, textbookCommand("sendsEarly"));
+  expect(situations).toHaveLength(10);
+  expect(situations.filter(({ count }) => count === 0)).toStrictEqual([]);
+});
+
+for (const bug of ["repliesEarly", "ignoresWriteError", "snapshotLacksVoters"]) {
+  extendedTest(`the sweep alone finds the bug ${bug}`, async (context) => {
+    const options = `--first --without random --seed ${getTestSeed(context)}`;
+    const { answer } = await searchWithAdapter(options, textbookCommand("plain", bug));
+    expect(answer).toBe("fail");
+  });
+}
+
+slowTest.for([
+  ["keepsOlderSnapshot", "two snapshots at once"],
+  ["changesBeforeCommit", "rivals that ask for removals"],
+] as const)("the bug %s shows in the scenario %s", async ([bug, scenario], context) => {
+  const failing = new Set<string | undefined>();
+  await searchCommand(textbookCommand("plain", "checkQuorum", bug), {
+    seed: getTestSeed(context),
+    steps: 20_000,
+    without: ["random"],
+    onRun: ({ violation }, [first]) => violation && failing.add(first),
+  });
+  expect(failing).toContain(`sweep/${scenario}`);
+});
+
+slowTest(
+  "an ignored compact is no snapshot, and the screen names what that has left out",
+  async () => {
+    const { code, out } = await testAdapter(
+      "--steps 20000",
+      textbookCommand("plain", "ignoresCompact"),
+    );
+    expect(code).toBe(0);
+    expect(unwrap(out)).toMatch(
+      / [\d,]+ \(\d+%\) of the [\d,]+ ways seen so far for one of 7 faults/,
+    );
+    expect(unwrap(out)).toMatch(
+      /Never the scenarios .*"catching up by snapshot".* a snapshot that arrives/,
+    );
+    const missed = sweepScenarios.filter(({ name }) => unwrap(out).includes(`"${name}"`));
+    expect(unwrap(out)).toContain(`moments of ${sweepScenarios.length - missed.length} scenarios`);
+    expect(unwrap(out)).toMatch(
+      /Not checked snapshots, which no answer has shown after \d+ requests/,
+    );
+    expect(unwrap(out)).not.toMatch(/\d snapshots?|holds/);
+  },
+);
+
+slowTest("the screen says which sizes were swept, and why a scenario was not", async () => {
+  const screenOf = async (options: string, ...switches: string[]): Promise<string> =>
+    unwrap((await testAdapter(options, textbookCommand("plain", ...switches))).out);
+
+  const alone = await screenOf("--steps 6000 --members 1");
+  expect(alone).toMatch(/moments of \d+ scenarios with 1 voter /);
+  expect(alone).toMatch(/membership changes.* transfers, because --members allows only one member/);
+  expect(alone).not.toMatch(/a new leader while|overwritten|a snapshot that arrives/);
+  expect(await screenOf("--steps 1500")).toMatch(
+    /Never the scenarios .* others, for which no steps were left/,
+  );
+  expect(await screenOf("--steps 1500 --without random")).toMatch(
+    /Not checked snapshots.* learners.*, which the search has not got to/,
+  );
+  expect(await screenOf("--steps 20000", "ignoresCompact")).toMatch(
+    /with 1 to 5 voters .*"catching up by snapshot".*, in \d+ runs that tried/,
+  );
+});
+
+slowTest("an adapter that ignores restarts is unknown", async () => {
+  const { code, out } = await testAdapter("--steps 15000", textbookCommand("plain", "keepsMemory"));
+  expect(out).toMatch(/^UNKNOWN {2}No restart changed anything/);
+  expect(unwrap(out)).not.toMatch(/\d restarts?/);
+  expect(code).toBe(3);
+});
+
+slowTest("what is left out is in no run", async (context) => {
+  const { runs } = await collectRuns(textbookCommand(), {
+    seed: getTestSeed(context),
+    steps: 20_000,
+    without: ["restart", "late", "finish", "addLearner"],
+  });
+  const ops = new Set(runs.flatMap(({ run }) => run.steps.map(({ op }) => op)));
+  expect(ops).toContain("stall");
+  expect([...ops.intersection(new Set(["restart", "finish", "fail", "addLearner"]))]).toStrictEqual(
+    [],
+  );
+  const messages = runs.flatMap(({ run }) => run.network.sent);
+  expect(messages.filter(({ deliveries }) => deliveries > 1)).toHaveLength(0);
+});
+
+test("the benchmark has a bug for each fault", () => {
+  const measured = Object.keys(neededBy).filter((name) => name.startsWith("sweep/"));
+  expect(measured).toStrictEqual(sweepFaultNames.map((name) => `sweep/${name}`).sort());
+});
+
+test.for([
+  ["sweep", "the sweep", "Swept"],
+  ["random", "random runs", "At random"],
+])("--without %s leaves the steps to the other half", async ([name, words, label]) => {
+  const { out } = await testAdapter(`--steps 2000 --without ${name}`, toyCommand());
+  expect(unwrap(out)).toContain(`${words}, which you left out`);
+  expect(["Swept", "At random"].filter((each) => !out.includes(each))).toStrictEqual([label]);
+});

@@ -1,0 +1,73 @@
+/** Tests the rules on results of no particular engine. check/verdict.test.ts has those that only a check meets. */
+
+import { expect, test } from "vitest";
+
+import { decide } from "#checker/verdict/decide.ts";
+import { formatResultsAsJunit, type ResultGroup } from "#checker/verdict/junit.ts";
+import { judgeAbsence } from "#checker/verdict/real-code.ts";
+import { verdicts, type PropertyResult, type Verdict } from "#checker/verdict/result.ts";
+
+const about = (property: string, verdict: Verdict) => ({ property, verdict, message: verdict });
+
+test("no results are no PASS", () => {
+  expect(decide([]).answer).toBe("unknown");
+});
+
+test("a doubt is an objection even beside a violation of the same property", () => {
+  const [holds, doubt, violation] = (["holds", "unknown", "violated"] as const).map((verdict) =>
+    about("NoPanic", verdict),
+  ) as PropertyResult[];
+  expect(decide([holds!, doubt!, violation!])).toEqual({
+    answer: "fail",
+    objections: [doubt, violation],
+  });
+});
+
+test.for(["holds", "none found"] as const)(
+  "JUnit has a failure exactly if the answer is no PASS, and a success only for %s",
+  (success) => {
+    for (const first of verdicts)
+      for (const second of verdicts) {
+        const results = [about("NoPanic", first), about("LinearizableReads", second)];
+        const group: ResultGroup = { label: "mine", results, success };
+        const xml = formatResultsAsJunit([group], 0);
+        const count = (tag: string) => xml.split(`<${tag} `).length - 1;
+
+        const { answer } = decide(results);
+        const successes = results.filter(({ verdict }) => verdict === success);
+        expect(count("failure") === 0, `${first}, ${second}`).toBe(answer === "pass");
+        expect(count("testcase") - count("failure") - count("skipped")).toBe(successes.length);
+      }
+  },
+);
+
+const absence = {
+  replays: { count: 10, reproduced: 10 },
+  isExcused: false,
+  isAbandoned: false,
+  nearby: [],
+  isCutShort: false,
+  isChecked: true,
+  detour: null,
+};
+const detour = { isReaction: true, isLastStep: false, isRestart: false, isSelective: false };
+const seen = (reproduced: number) => ({ replays: { count: 10, reproduced } });
+
+test.for([
+  ["gone", {}],
+  ["gone", { detour: { ...detour, isLastStep: true } }],
+  ["gone", { detour: { ...detour, isRestart: true } }],
+  ["gone", { detour: { ...detour, isSelective: true } }],
+  ["gone", seen(5)],
+  ["rare", seen(4)],
+  ["strayed", { detour }],
+  ["strayed", { detour: { ...detour, isReaction: false, isLastStep: true } }],
+  ["stopped", { isCutShort: true }],
+  ["excused", { isExcused: true }],
+  ["abandoned", { isAbandoned: true }],
+  ["notChecked", { isChecked: false }],
+  ["suspectedNearby", { nearby: [seen(0)] }],
+  ["failedNearby", { nearby: [seen(0), seen(1)], isCutShort: true }],
+] as const)("a saved failure that stays away is %s with %j", ([outcome, facts]) => {
+  expect(judgeAbsence({ ...absence, ...facts })).toBe(outcome);
+});

@@ -1,0 +1,29 @@
+/**
+ * For each move of the random runs and each fault of the sweep, a bug that fewer runs show without it. A move
+ * that is a single command has no row, since each command that an adapter lists must be given.
+ *
+ * Each half of the search is measured alone, since the other would often find the bug first. A bug is one of
+ * planted-bugs.ts or openraft-bugs.ts, or else a switch of the textbook Raft. The counts are small, so compare
+ * several seeds.
+ */
+
+import type { Ingredient } from "#checker/real-code/random/permission.ts";
+
+export const neededBy: Readonly<Partial<Record<Ingredient, string>>> = {
+  "random/backlog": "vote-ignores-unstable",
+  "random/chase": "figure-8",
+  "random/comeback": "match-survives-term",
+  "random/duel": "vote-not-synced",
+  "random/echo": "stale-vote",
+  "random/interlude": "old-append-acks-log",
+  "random/rare": "old-snapshot-restored",
+  "random/straggler": "transfer-skips-log-check",
+  "random/usurp": "read-any-ack",
+  "sweep/failed job": "ignoresWriteError",
+  "sweep/lost write": "first-entry-counted-early-a9f696a91",
+  "sweep/read": "read-any-ack",
+  "sweep/restart": "restart-drops-joint-e515a67",
+  "sweep/slow job": "readsWhileStalled",
+  "sweep/timeout": "campaigns-during-restore",
+  "sweep/transfer": "transfer-gets-second-vote",
+};
