@@ -8,11 +8,11 @@ import {
   flagNames,
   type QuestionOptions,
 } from "#checker/model-check/check/check-options.ts";
-import { findFatalError, selectForEachProperty } from "#checker/model-check/check/culprits.ts";
+import { findFatalError, selectForEachProperty } from "#checker/model-check/check/primary-failure.ts";
 import { computeDeadlineMs } from "#checker/core/default-limits.ts";
 import { createLocalExecutor } from "#checker/model-check/check/executors/this-thread.ts";
 import { planCheck } from "#checker/model-check/check/plan.ts";
-import { createQuestion } from "#checker/model-check/check/question.ts";
+import { createQuestion } from "#checker/model-check/check/check-request.ts";
 import { listSearchResults, summarizeRow } from "#checker/model-check/check/report/json.ts";
 import type { RowSummary, ReportedResult } from "#checker/model-check/check/report/schema.ts";
 import type { Row } from "#checker/model-check/check/result.ts";

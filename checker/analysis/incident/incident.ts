@@ -16,14 +16,14 @@ import type { Limits } from "#checker/core/explore/limits.ts";
 import type { LogHistory } from "#checker/analysis/logs/history/history.ts";
 import { analyzeLogs, type AnalysisOptions } from "./explain/analysis.ts";
 import { matchOutage } from "./explain/match.ts";
-import { checkRemedies } from "./remedies/check-remedies.ts";
-import { listRemedies } from "./remedies/list-remedies.ts";
+import { checkRemedies } from "./mitigations/check-mitigations.ts";
+import { listRemedies } from "./mitigations/list-mitigations.ts";
 import type { IncidentReport } from "./schema.ts";
 import type { Incident } from "./types.ts";
 import { isCauseUnknown } from "./wording/circumstances.ts";
 import { describeAnalysis } from "./wording/explanation.ts";
 import { hasPreVoteEverywhere } from "./wording/fix.ts";
-import { describeRemedies } from "./wording/remedies.ts";
+import { describeRemedies } from "./wording/mitigations.ts";
 
 /** @throws UsageError if the selected outage does not exist. */
 export async function explainIncident(

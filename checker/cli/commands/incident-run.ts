@@ -8,7 +8,7 @@ import { attemptAsync } from "es-toolkit";
 import { defaultMaxSeconds, startLimits } from "#checker/core/default-limits.ts";
 import { ThreadPool } from "#checker/model-check/check/executors/threads.ts";
 import { serializeTrace } from "#checker/model-check/check/report/files.ts";
-import { formatExplanation, formatModelResults } from "#checker/cli/output/incident-screen.ts";
+import { formatExplanation, formatModelResults } from "#checker/cli/output/incident-output.ts";
 import { formatPath } from "#checker/cli/output/layout.ts";
 import { createProgressReporter } from "#checker/cli/output/status-line.ts";
 import { runInterruptibly } from "#checker/cli/interrupt.ts";

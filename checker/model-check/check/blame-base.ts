@@ -21,7 +21,7 @@ import {
 } from "#checker/model-check/options/ineffective-options.ts";
 import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import type { Trace } from "#traces/format/documents.ts";
-import { findCulprit } from "./culprits.ts";
+import { findCulprit } from "./primary-failure.ts";
 import { policies } from "./policy.ts";
 import type { BaseFailure, Result, Row } from "./result.ts";
 import type { Executor, Task } from "./task.ts";

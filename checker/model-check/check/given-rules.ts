@@ -22,7 +22,7 @@ import { findRuleOfSuffix } from "#checker/model-check/options/suffixes.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import type { Question } from "./question.ts";
+import type { Question } from "./check-request.ts";
 import { randomFaults, type Search } from "./suite/searches.ts";
 import type { Task } from "./task.ts";
 

@@ -27,7 +27,7 @@ import { rejectBypassedRules, rejectUnsupportedSuffixes } from "./given-rules.ts
 import { joinTasks } from "./join-tasks.ts";
 import { adoptSearch, adoptTask, askAboutNew, rejectInRollout } from "./rollout/plan-rollout.ts";
 import { policies, type Policy } from "./policy.ts";
-import { isAboutOneScenario, type Question } from "./question.ts";
+import { isAboutOneScenario, type Question } from "./check-request.ts";
 import type { Result } from "./result.ts";
 import { hasLargeCluster } from "./suite/faults/fault.ts";
 import { buildAskedSetup, type Search } from "./suite/searches.ts";

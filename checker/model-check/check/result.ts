@@ -21,7 +21,7 @@ import { findInvariant, rankBySeverity } from "#checker/core/properties/properti
 import type { Comparison } from "#checker/model-check/methods/comparison/figures.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import type { Bounds } from "./bounds.ts";
-import type { Question } from "./question.ts";
+import type { Question } from "./check-request.ts";
 
 export type Result = Subject & Decision & Partial<Provenance> & ResultEvidence;
 

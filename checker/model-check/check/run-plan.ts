@@ -14,7 +14,7 @@ import { afterEnd } from "#checker/verdict/decide-verdict.ts";
 import { countsForAnswer, subsumesFallbacks } from "#checker/verdict/roles.ts";
 import { baseComparison } from "#checker/core/properties/properties.ts";
 import { findBaseFailure } from "./blame-base.ts";
-import { decideAnswer } from "./culprits.ts";
+import { decideAnswer } from "./primary-failure.ts";
 import { afterThrow, rethrowCrash } from "./failures.ts";
 import type { Plan } from "./plan.ts";
 import { isEndedBy } from "./policy.ts";

@@ -16,7 +16,7 @@ import { formatOptionName, timerOptionNames } from "#checker/model-check/options
 import { findFieldOfItem, findMemberWithTimeout } from "#checker/model-check/options/set-option.ts";
 import { dependsOnTimeout } from "#checker/model-check/options/timers.ts";
 import { mayBoundNewEntries } from "./methods.ts";
-import { isAboutOneScenario, type Question } from "./question.ts";
+import { isAboutOneScenario, type Question } from "./check-request.ts";
 import type { Result } from "./result.ts";
 import { buildAskedSetup } from "./suite/searches.ts";
 import type { Task } from "./task.ts";

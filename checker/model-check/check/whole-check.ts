@@ -6,7 +6,7 @@ import { isModuleObject } from "#checker/model-check/modules/loading/registry.ts
 import { isChangeInCode } from "./coverage.ts";
 import { listGivenRules } from "./given-rules.ts";
 import { describeBug, listFoundBugs } from "./known-bugs.ts";
-import { isAboutOneScenario, type Question } from "./question.ts";
+import { isAboutOneScenario, type Question } from "./check-request.ts";
 import type { Result, Row } from "./result.ts";
 import { toRowOfNew } from "./rollout/plan-rollout.ts";
 import { laggingVoterId } from "./suite/faults/elections.ts";

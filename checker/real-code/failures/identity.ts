@@ -14,7 +14,7 @@
 import { isSubset, range } from "es-toolkit";
 
 import { hiddenArgument } from "#checker/real-code/protocol/hide-arguments.ts";
-import { membershipOps } from "#checker/real-code/run/answer-errors.ts";
+import { membershipOps } from "#checker/real-code/run/response-errors.ts";
 import { formatKey, keepLetters, type PropertyName } from "#checker/real-code/run/properties.ts";
 import type { Run } from "#checker/real-code/run/run.ts";
 import type { Schedule } from "#checker/real-code/run/schedule.ts";

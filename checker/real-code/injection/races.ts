@@ -4,10 +4,10 @@
  */
 
 import type { RunMessage } from "#checker/real-code/run/network.ts";
-import { write } from "#checker/real-code/random/chases.ts";
+import { write } from "#checker/real-code/random/follow-ups.ts";
 import { flush, passTime, watchCommits } from "#checker/real-code/random/deliveries.ts";
 import { runElection } from "#checker/real-code/random/elections.ts";
-import type { Stage } from "./stage.ts";
+import type { Stage } from "./scenario-driver.ts";
 
 /** Makes two writes, and delays both for member 3. Only the first reaches the others, and is committed. */
 export async function delayWrites(stage: Stage): Promise<boolean> {

@@ -2,8 +2,8 @@
 
 import { flush } from "#checker/real-code/random/deliveries.ts";
 import { raiseTerm } from "#checker/real-code/random/elections.ts";
-import type { Ingredient } from "#checker/real-code/random/permission.ts";
-import { changeNames, type ChangeName } from "#checker/real-code/random/profile.ts";
+import type { Ingredient } from "#checker/real-code/random/features.ts";
+import { changeNames, type ChangeName } from "#checker/real-code/random/fault-mix.ts";
 import { listTargets } from "#checker/real-code/random/requests.ts";
 import {
   delaySnapshot,
@@ -14,7 +14,7 @@ import {
   removeEachOther,
 } from "./races.ts";
 import { findMember, hasChanged, parseAct, type Act, type SweepScenario } from "./script.ts";
-import { leaderOf, settleStage, type Stage } from "./stage.ts";
+import { leaderOf, settleStage, type Stage } from "./scenario-driver.ts";
 
 /** Takes every act, even after one has missed its goal. Returns whether none has. */
 export async function takeActs(stage: Stage, acts: readonly Act[]): Promise<boolean> {

@@ -13,10 +13,10 @@ import { range } from "es-toolkit";
 import { maxMembers, type JobKind } from "#checker/real-code/protocol/schema.ts";
 import { flush, passTime } from "#checker/real-code/random/deliveries.ts";
 import { runElection } from "#checker/real-code/random/elections.ts";
-import type { Ingredient } from "#checker/real-code/random/permission.ts";
-import { changeNames, type ChangeName } from "#checker/real-code/random/profile.ts";
+import type { Ingredient } from "#checker/real-code/random/features.ts";
+import { changeNames, type ChangeName } from "#checker/real-code/random/fault-mix.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import { leaderOf, settleStage, type Stage } from "./stage.ts";
+import { leaderOf, settleStage, type Stage } from "./scenario-driver.ts";
 
 /** Returns whether it has reached its goal. */
 export type Act = (stage: Stage) => Promise<boolean>;

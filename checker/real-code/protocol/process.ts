@@ -7,7 +7,7 @@ import { attempt, noop } from "es-toolkit";
 
 import { UsageError } from "#traces/util/usage-error.ts";
 import { hideArguments } from "./hide-arguments.ts";
-import { excerptLines, readLastWords, type LastWords } from "./last-words.ts";
+import { excerptLines, readLastWords, type LastWords } from "./error-output.ts";
 import { formatCommand, helloCommand, isPanicLine, quoteLine } from "./lines.ts";
 import { spawnGroup } from "./process-group.ts";
 

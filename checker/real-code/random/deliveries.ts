@@ -6,7 +6,7 @@ import type { RunMessage } from "#checker/real-code/run/network.ts";
 import type { Run } from "#checker/real-code/run/run.ts";
 import { rarely, sometimes, usually } from "#checker/core/random.ts";
 import type { Nemesis } from "./nemesis.ts";
-import { isRequestName } from "./profile.ts";
+import { isRequestName } from "./fault-mix.ts";
 import { submitRequest } from "./requests.ts";
 
 const maxDeliveriesPerMove = 60;

@@ -13,7 +13,7 @@ import {
 } from "#checker/real-code/run/member-state.ts";
 import type { OptionalField } from "#checker/real-code/run/properties.ts";
 import type { Observation, Run } from "#checker/real-code/run/run.ts";
-import type { RemovableName } from "./permission.ts";
+import type { RemovableName } from "./features.ts";
 
 /** What the earlier answers of a run have shown of one member. */
 interface Past {

@@ -3,7 +3,7 @@
 import { rarely, sometimes, usually } from "#checker/core/random.ts";
 import { deliverOld, deliverOldAnswers, deliverRareMessages, flush } from "./deliveries.ts";
 import type { Nemesis } from "./nemesis.ts";
-import { classifyPair, hasConflict } from "./situations.ts";
+import { classifyPair, hasConflict } from "./coverage-keys.ts";
 
 /**
  * Elects a member by a bare majority. It prefers one that can win although another has a better log, since

@@ -8,15 +8,15 @@
 
 import { maxBy } from "es-toolkit";
 
-import { drawSeed } from "#checker/real-code/run/calm-cluster.ts";
+import { drawSeed } from "#checker/real-code/run/fault-free-cluster.ts";
 import { hasBetterLog, isQuorumOf, type Job } from "#checker/real-code/run/member-state.ts";
 import { isBetween, type RunMessage } from "#checker/real-code/run/network.ts";
 import type { Run } from "#checker/real-code/run/run.ts";
 import type { StepOp } from "#checker/real-code/run/schedule.ts";
 import { sometimes, type Random } from "#checker/core/random.ts";
-import type { Guide } from "./guide.ts";
-import type { Ingredient, Permission } from "./permission.ts";
-import { drawProfile, type Profile } from "./profile.ts";
+import type { Guide } from "./coverage-map.ts";
+import type { Ingredient, Permission } from "./features.ts";
+import { drawProfile, type Profile } from "./fault-mix.ts";
 
 /** Older messages count as lost. */
 const maxDelayed = 120;

@@ -3,7 +3,7 @@
 import type { StepOp } from "#checker/real-code/run/schedule.ts";
 import { rarely, sometimes } from "#checker/core/random.ts";
 import type { Nemesis } from "./nemesis.ts";
-import { changeNames, isRequestName, type ChangeName, type RequestName } from "./profile.ts";
+import { changeNames, isRequestName, type ChangeName, type RequestName } from "./fault-mix.ts";
 
 /** The largest burst fills a window of unanswered appends. */
 const writesPerRequest = [1, 1, 1, 1, 1, 1, 2, 2, 2, 4, 4, 10];

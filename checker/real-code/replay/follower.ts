@@ -12,7 +12,7 @@
 
 import type { Reaction } from "#checker/real-code/failures/differences.ts";
 import type { SavedStep } from "#checker/real-code/failures/saved-run.ts";
-import { drawSeed } from "#checker/real-code/run/calm-cluster.ts";
+import { drawSeed } from "#checker/real-code/run/fault-free-cluster.ts";
 import { lastIndexOf } from "#checker/real-code/run/member-state.ts";
 import type { RunMessage } from "#checker/real-code/run/network.ts";
 import type { MessageName, StepOp } from "#checker/real-code/run/schedule.ts";

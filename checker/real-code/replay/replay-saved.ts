@@ -33,8 +33,8 @@ import { explainMissingProperty } from "#checker/real-code/report/documents.ts";
 import { propertyNames, type PropertyName } from "#checker/real-code/run/properties.ts";
 import type { Run } from "#checker/real-code/run/run.ts";
 import type { Schedule } from "#checker/real-code/run/schedule.ts";
-import { removableNames, type RemovableName } from "#checker/real-code/random/permission.ts";
-import { searchAdapter, type SearchOptions } from "#checker/real-code/random/search.ts";
+import { removableNames, type RemovableName } from "#checker/real-code/random/features.ts";
+import { searchAdapter, type SearchOptions } from "#checker/real-code/search/search.ts";
 import {
   isConfirmed,
   comesBackRarely,
@@ -43,7 +43,7 @@ import {
 } from "#checker/verdict/real-code.ts";
 import { LimitReachedError } from "#checker/core/explore/limits.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import { Neighborhood } from "./neighborhood.ts";
+import { Neighborhood } from "./variations.ts";
 
 export interface SavedRunOptions extends AdapterOptions {
   readonly skip: readonly PropertyName[];

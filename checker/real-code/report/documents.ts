@@ -15,9 +15,9 @@ import {
   type PropertyName,
 } from "#checker/real-code/run/properties.ts";
 import { riskySituations } from "#checker/real-code/random/effects.ts";
-import type { KnownFailure } from "#checker/real-code/random/failure-list.ts";
-import { createPermission, removableParts } from "#checker/real-code/random/permission.ts";
-import type { SearchOptions, TestOutcome } from "#checker/real-code/random/search.ts";
+import type { KnownFailure } from "#checker/real-code/search/failure-list.ts";
+import { createPermission, removableParts } from "#checker/real-code/random/features.ts";
+import type { SearchOptions, TestOutcome } from "#checker/real-code/search/search.ts";
 import { decide } from "#checker/verdict/decide.ts";
 import { decideFailure, isConfirmed } from "#checker/verdict/real-code.ts";
 import { toPlainLine } from "#traces/util/escape.ts";

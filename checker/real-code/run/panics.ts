@@ -1,6 +1,6 @@
 /** Turns a panic, or the death of the adapter's process, into a violation of NoPanic. */
 
-import { readPanic, type LastWords } from "#checker/real-code/protocol/last-words.ts";
+import { readPanic, type LastWords } from "#checker/real-code/protocol/error-output.ts";
 import type { AdapterDeath } from "#checker/real-code/protocol/process.ts";
 import { RunViolation } from "./properties.ts";
 

@@ -2,7 +2,7 @@
 
 import type { Lane } from "#checker/real-code/protocol/pool.ts";
 import type { Matching } from "./network.ts";
-import { recover } from "./recovery.ts";
+import { recover } from "./liveness-check.ts";
 import { Run, type RunOptions } from "./run.ts";
 import type { Schedule } from "./schedule.ts";
 

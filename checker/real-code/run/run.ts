@@ -23,11 +23,11 @@ import {
 } from "#checker/real-code/protocol/schema.ts";
 import { LimitReachedError } from "#checker/core/explore/limits.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
-import { findAnswerError, membershipOps } from "./answer-errors.ts";
+import { findAnswerError, membershipOps } from "./response-errors.ts";
 import { ClientChecks, type ClientEvents } from "./client-checks.ts";
 import { readMemberState, unstartedState, type Job, type MemberState } from "./member-state.ts";
 import { Network, type Matching, type RunMessage } from "./network.ts";
-import { createOrder, orderDelivery, orderStart, orderTick, type Order } from "./orders.ts";
+import { createOrder, orderDelivery, orderStart, orderTick, type Order } from "./step-commands.ts";
 import { describeDeath, describePanic } from "./panics.ts";
 import { RunViolation, type Fail, type PropertyName } from "./properties.ts";
 import { RaftChecks } from "./raft-checks.ts";

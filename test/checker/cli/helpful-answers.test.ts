@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 
 import { check } from "#checker/api.ts";
-import { formatCheckScreen } from "#checker/cli/output/check-screen.ts";
+import { formatCheckScreen } from "#checker/cli/output/check-output.ts";
 import { chooseHint } from "#checker/cli/output/hints.ts";
 import { checkOnThisThread } from "#checker/library/check-variant.ts";
 import { buildRow, livelock, mine } from "#test/checker/model-check/check/report/rows.ts";

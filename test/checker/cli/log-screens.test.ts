@@ -3,7 +3,7 @@
 import { range } from "es-toolkit";
 import { expect, test, vi } from "vitest";
 
-import { formatExplanation, formatModelResults } from "#checker/cli/output/incident-screen.ts";
+import { formatExplanation, formatModelResults } from "#checker/cli/output/incident-output.ts";
 import { terminalColors } from "#checker/cli/output/terminal.ts";
 import { formatReportNote, formatValidationReport } from "#checker/cli/output/validation-report.ts";
 import type {

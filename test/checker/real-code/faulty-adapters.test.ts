@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { attempt } from "es-toolkit";
 import { expect, test } from "vitest";
 
-import { readLastWords } from "#checker/real-code/protocol/last-words.ts";
+import { readLastWords } from "#checker/real-code/protocol/error-output.ts";
 import { runWithoutDefaults } from "#test/checker/cli/in-process.ts";
 import { pollUntil, spawnQuorate } from "#test/support/processes.ts";
 import { slowTest } from "#test/support/suite.ts";

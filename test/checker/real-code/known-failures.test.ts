@@ -13,7 +13,7 @@ import {
 } from "#checker/real-code/failures/identity.ts";
 import type { SavedRun } from "#checker/real-code/failures/saved-run.ts";
 import { hideArguments } from "#checker/real-code/protocol/hide-arguments.ts";
-import { readLastWords, readPanic } from "#checker/real-code/protocol/last-words.ts";
+import { readLastWords, readPanic } from "#checker/real-code/protocol/error-output.ts";
 import type { TestReport } from "#checker/real-code/report/schema.ts";
 import { listCoverage } from "#checker/real-code/report/wording.ts";
 import { describePanic } from "#checker/real-code/run/panics.ts";

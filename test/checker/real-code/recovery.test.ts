@@ -3,12 +3,12 @@
 import { describe, expect, test } from "vitest";
 
 import type { AdapterAnswer } from "#checker/real-code/protocol/schema.ts";
-import { recover } from "#checker/real-code/run/recovery.ts";
+import { recover } from "#checker/real-code/run/liveness-check.ts";
 import type { Run } from "#checker/real-code/run/run.ts";
-import { drawTasks } from "#checker/real-code/random/endings.ts";
-import { Guide } from "#checker/real-code/random/guide.ts";
+import { drawTasks } from "#checker/real-code/random/liveness-phase.ts";
+import { Guide } from "#checker/real-code/random/coverage-map.ts";
 import { Nemesis } from "#checker/real-code/random/nemesis.ts";
-import { Statistics } from "#checker/real-code/random/statistics.ts";
+import { Statistics } from "#checker/real-code/search/statistics.ts";
 import { Random } from "#checker/core/random.ts";
 import { runScript, type ScriptLine } from "./script.ts";
 

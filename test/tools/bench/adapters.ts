@@ -12,7 +12,7 @@ import { once, sumBy, uniq } from "es-toolkit";
 
 import type { TestReport } from "#checker/real-code/report/schema.ts";
 import type { Run } from "#checker/real-code/run/run.ts";
-import type { Ingredient } from "#checker/real-code/random/permission.ts";
+import type { Ingredient } from "#checker/real-code/random/features.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import { textbookCommand } from "#test/checker/real-code/toy.ts";
 import { bundledCliCommand } from "#test/support/processes.ts";

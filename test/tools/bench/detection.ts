@@ -13,11 +13,11 @@ import { join } from "node:path";
 import { groupBy, isEqual, omit, Mutex, sortBy, sumBy } from "es-toolkit";
 
 import { isViolation } from "#checker/verdict/result.ts";
-import { decideAnswer, findCulprit } from "#checker/model-check/check/culprits.ts";
+import { decideAnswer, findCulprit } from "#checker/model-check/check/primary-failure.ts";
 import { afterEnd } from "#checker/verdict/decide-verdict.ts";
 import { ThreadPool } from "#checker/model-check/check/executors/threads.ts";
 import { planCheck } from "#checker/model-check/check/plan.ts";
-import { createQuestion } from "#checker/model-check/check/question.ts";
+import { createQuestion } from "#checker/model-check/check/check-request.ts";
 import { sortResults, type Result } from "#checker/model-check/check/result.ts";
 import { runCheck } from "#checker/model-check/check/run-plan.ts";
 import { leaveOpen, type Executor, type Task } from "#checker/model-check/check/task.ts";

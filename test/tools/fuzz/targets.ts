@@ -9,14 +9,14 @@ import { gzipSync } from "node:zlib";
 import * as fc from "fast-check";
 import { xoroshiro128plus } from "pure-rand/generator/xoroshiro128plus";
 
-import { createQuestion } from "#checker/model-check/check/question.ts";
+import { createQuestion } from "#checker/model-check/check/check-request.ts";
 import { formatJunitReport } from "#checker/model-check/check/report/junit.ts";
 import { runIncident } from "#checker/cli/commands/incident-run.ts";
 import { runReplayCommand } from "#checker/cli/commands/replay.ts";
 import { readTraceFile } from "#checker/cli/commands/trace-input.ts";
 import { validateFiles } from "#checker/cli/commands/validate-run.ts";
 import { exitCodes } from "#checker/cli/exit-codes.ts";
-import { formatCheckScreen } from "#checker/cli/output/check-screen.ts";
+import { formatCheckScreen } from "#checker/cli/output/check-output.ts";
 import { traceExporters, verifyAndExportTrace } from "#checker/library/export-trace.ts";
 import { readScenarioFile } from "#checker/model-check/options/scenario-files.ts";
 import { resolveVariant } from "#checker/model-check/options/setup.ts";

@@ -7,7 +7,7 @@
  * several seeds.
  */
 
-import type { Ingredient } from "#checker/real-code/random/permission.ts";
+import type { Ingredient } from "#checker/real-code/random/features.ts";
 
 export const neededBy: Readonly<Partial<Record<Ingredient, string>>> = {
   "random/backlog": "vote-ignores-unstable",

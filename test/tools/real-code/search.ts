@@ -5,7 +5,7 @@ import { join } from "node:path";
 
 import { noop } from "es-toolkit";
 
-import { searchAdapter, type SearchOptions } from "#checker/real-code/random/search.ts";
+import { searchAdapter, type SearchOptions } from "#checker/real-code/search/search.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import { isModulePath } from "#checker/model-check/modules/loading/compile.ts";
 import { repositoryRoot } from "#test/support/repository.ts";

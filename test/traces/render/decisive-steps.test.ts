@@ -9,7 +9,7 @@ import {
   isMessage,
   type VariantModule,
 } from "#checker/api.ts";
-import { stateAnswer } from "#checker/model-check/check/report/answer.ts";
+import { stateAnswer } from "#checker/model-check/check/report/headline.ts";
 import { findCase } from "#test/support/corpus.ts";
 import { planFor, runPlan, selectTasks } from "#test/support/plan.ts";
 import { extendedTest, slowTest } from "#test/support/suite.ts";

@@ -16,7 +16,7 @@ import { Prose } from "#traces/render/html/page-helpers.tsx";
 import { Chart } from "./chart.tsx";
 import { MatchedEvents } from "./matched-events.tsx";
 import { Cited, Statements } from "./parts.tsx";
-import { Remedies, RemedyStateSpaces } from "./remedies.tsx";
+import { Remedies, RemedyStateSpaces } from "./mitigations.tsx";
 import type { IncidentReport, Statement } from "#checker/analysis/incident/schema.ts";
 import { traceNames } from "./traces.ts";
 import { buildTracks } from "./tracks.ts";

@@ -8,7 +8,7 @@
 
 import { omit } from "es-toolkit";
 
-import type { Question } from "#checker/model-check/check/question.ts";
+import type { Question } from "#checker/model-check/check/check-request.ts";
 import { buildModel } from "#checker/model-check/options/setup.ts";
 import { createInitialProgress } from "#model/cluster/scenarios/initial-leader.ts";
 import { listMemberSpecs } from "#model/cluster/scenarios/initial-state.ts";

@@ -18,14 +18,14 @@ import { basename, dirname, join } from "node:path";
 import { attempt, omit, uniq } from "es-toolkit";
 
 import { isViolation } from "#checker/verdict/result.ts";
-import type { Question } from "#checker/model-check/check/question.ts";
+import type { Question } from "#checker/model-check/check/check-request.ts";
 import {
   hasSuspectedRun,
   sortResults,
   type Result,
   type Row,
 } from "#checker/model-check/check/result.ts";
-import { findCulprit } from "#checker/model-check/check/culprits.ts";
+import { findCulprit } from "#checker/model-check/check/primary-failure.ts";
 import { eventuallyRecovers } from "#checker/core/properties/recovery.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { sanitizeFileName, serializeQuorateDocument } from "#traces/format/write.ts";

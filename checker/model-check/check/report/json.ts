@@ -15,7 +15,7 @@ import {
   decideAnswer,
   findCulprit,
   selectForEachProperty,
-} from "#checker/model-check/check/culprits.ts";
+} from "#checker/model-check/check/primary-failure.ts";
 import {
   isInTable,
   isLivelock,

@@ -10,11 +10,11 @@ import { compact } from "es-toolkit";
 
 import { formatResultsAsJunit, type WordedResult } from "#checker/verdict/junit.ts";
 import { isViolation } from "#checker/verdict/result.ts";
-import { findCulprit, selectForEachProperty } from "#checker/model-check/check/culprits.ts";
+import { findCulprit, selectForEachProperty } from "#checker/model-check/check/primary-failure.ts";
 import type { Result, Row } from "#checker/model-check/check/result.ts";
 import { formatCounterexample } from "#traces/render/counterexample.ts";
 import { endSentence } from "#traces/util/format.ts";
-import { describeBaseFailure } from "./answer.ts";
+import { describeBaseFailure } from "./headline.ts";
 import { summarizeRow } from "./json.ts";
 import type { ScopeSummary } from "./schema.ts";
 import { describeCell } from "./table.ts";

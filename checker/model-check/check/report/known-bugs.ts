@@ -3,7 +3,7 @@
 import { compact } from "es-toolkit";
 
 import { isAboutSafety, isViolation } from "#checker/verdict/result.ts";
-import { findCulprit } from "#checker/model-check/check/culprits.ts";
+import { findCulprit } from "#checker/model-check/check/primary-failure.ts";
 import { describeBug, listFoundBugs } from "#checker/model-check/check/known-bugs.ts";
 import type { Row } from "#checker/model-check/check/result.ts";
 import { hasReason } from "#checker/core/findings/finding.ts";

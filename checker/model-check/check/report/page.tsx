@@ -6,12 +6,12 @@ import type { Verdict } from "#checker/verdict/result.ts";
 import { RecoveryPlot } from "#checker/model-check/check/figures/recovery-plot.tsx";
 import { StateSpaces } from "#checker/model-check/check/figures/state-spaces.tsx";
 import type { Row } from "#checker/model-check/check/result.ts";
-import { decideAnswer, findCulprit } from "#checker/model-check/check/culprits.ts";
+import { decideAnswer, findCulprit } from "#checker/model-check/check/primary-failure.ts";
 import type { StateSpace } from "#checker/core/findings/state-space.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { Prose } from "#traces/render/html/page-helpers.tsx";
 import { renderDocument } from "#traces/render/html/page.tsx";
-import { stateHeadline, stateRowAnswer } from "./answer.ts";
+import { stateHeadline, stateRowAnswer } from "./headline.ts";
 import { describeExtent, describeFigures, findComparison } from "./comparison.ts";
 import { contrastRows } from "./differences.ts";
 import {

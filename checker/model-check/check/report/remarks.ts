@@ -4,7 +4,7 @@ import { compact, isEqual, isNumber, maxBy, omit, partition, pickBy, sum, uniq }
 
 import { isAboutSafety, isViolation, type Verdict } from "#checker/verdict/result.ts";
 import { formatBounds, formatTicks, type Bounds } from "#checker/model-check/check/bounds.ts";
-import { findCulprit, listCulprits } from "#checker/model-check/check/culprits.ts";
+import { findCulprit, listCulprits } from "#checker/model-check/check/primary-failure.ts";
 import {
   boundsNewEntries,
   hasOwnBound,
@@ -32,7 +32,7 @@ import {
   formatList,
   formatWithThousandsSeparators,
 } from "#traces/util/format.ts";
-import { stateProblem } from "./answer.ts";
+import { stateProblem } from "./headline.ts";
 import { describeChangedRecords } from "./changed-records.ts";
 import { listComparisonDetails } from "./comparison.ts";
 import { formatPercentage } from "./estimate.ts";

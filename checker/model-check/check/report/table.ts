@@ -11,7 +11,7 @@ import { intersection, minBy, union, uniq } from "es-toolkit";
 
 import { isAboutSafety, type Verdict } from "#checker/verdict/result.ts";
 import { formatTicks } from "#checker/model-check/check/bounds.ts";
-import { isAboutOneScenario } from "#checker/model-check/check/question.ts";
+import { isAboutOneScenario } from "#checker/model-check/check/check-request.ts";
 import {
   boundsNewEntries,
   hasUnrecoveredRuns,

@@ -18,7 +18,7 @@ import { formatList } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { listMemberStates } from "#checker/model-check/check/suite/allowed-clusters.ts";
 import { leaderLast } from "./restarts.ts";
-import type { Question } from "#checker/model-check/check/question.ts";
+import type { Question } from "#checker/model-check/check/check-request.ts";
 import type { Row, SearchName } from "#checker/model-check/check/result.ts";
 import { shortRejoin, type SearchLister } from "#checker/model-check/check/suite/searches.ts";
 import type { Task } from "#checker/model-check/check/task.ts";

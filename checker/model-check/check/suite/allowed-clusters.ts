@@ -19,7 +19,7 @@ import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
 import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import { memoizeByObject } from "#model/memoize.ts";
 import { noNode } from "#model/raft/ids.ts";
-import type { Question } from "#checker/model-check/check/question.ts";
+import type { Question } from "#checker/model-check/check/check-request.ts";
 
 export const usualSize = 3;
 

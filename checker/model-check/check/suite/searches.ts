@@ -51,7 +51,7 @@ import {
   selectSampledSizes,
 } from "./allowed-clusters.ts";
 import type { SkipReason } from "#checker/verdict/decide-verdict.ts";
-import { isAboutOneScenario, type Question } from "#checker/model-check/check/question.ts";
+import { isAboutOneScenario, type Question } from "#checker/model-check/check/check-request.ts";
 import type { SearchName } from "#checker/model-check/check/result.ts";
 import type { Task } from "#checker/model-check/check/task.ts";
 

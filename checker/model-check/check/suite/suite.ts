@@ -8,7 +8,7 @@
  */
 
 import { policies, type Policy } from "#checker/model-check/check/policy.ts";
-import { isAboutOneScenario, type Question } from "#checker/model-check/check/question.ts";
+import { isAboutOneScenario, type Question } from "#checker/model-check/check/check-request.ts";
 import {
   quickRolloutSuite,
   rolloutDeciders,

@@ -8,8 +8,8 @@ import { expect } from "vitest";
 
 import { Limits } from "#checker/core/explore/limits.ts";
 import { runTask } from "#checker/model-check/check/run-task.ts";
-import { createQuestion } from "#checker/model-check/check/question.ts";
-import { decideAnswer } from "#checker/model-check/check/culprits.ts";
+import { createQuestion } from "#checker/model-check/check/check-request.ts";
+import { decideAnswer } from "#checker/model-check/check/primary-failure.ts";
 import type { ModelOptions } from "#checker/model-check/options/schema.ts";
 import { resolveVariant } from "#checker/model-check/options/setup.ts";
 import { verifyAndExportTrace } from "#checker/library/export-trace.ts";

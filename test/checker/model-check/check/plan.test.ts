@@ -7,7 +7,7 @@ import type { QuestionOptions } from "#checker/model-check/check/check-options.t
 import { resolveVariant } from "#checker/model-check/options/setup.ts";
 import { toleratePanics } from "#checker/verdict/decide-verdict.ts";
 import { planCheck, type Plan } from "#checker/model-check/check/plan.ts";
-import { listQuestions } from "#checker/model-check/check/question.ts";
+import { listQuestions } from "#checker/model-check/check/check-request.ts";
 import type { Task } from "#checker/model-check/check/task.ts";
 import { safetyProperties } from "#checker/core/properties/properties.ts";
 import { defineChange, defineModule } from "#test/checker/model-check/check/support.ts";

@@ -8,7 +8,7 @@ import {
   validateCheckOptions,
   type QuestionOptions,
 } from "#checker/model-check/check/check-options.ts";
-import { createQuestion, listQuestions } from "#checker/model-check/check/question.ts";
+import { createQuestion, listQuestions } from "#checker/model-check/check/check-request.ts";
 import * as propertyFiles from "#checker/model-check/options/property-files.ts";
 import { resolveVariant } from "#checker/model-check/options/setup.ts";
 import { matchUsageError } from "#test/support/assertions.ts";

@@ -12,14 +12,14 @@ import type { QuestionOptions } from "#checker/model-check/check/check-options.t
 import { afterSkippedLivelock } from "#checker/verdict/decide-verdict.ts";
 import { builtInQueue, nameQueue } from "#checker/model-check/check/executors/queue-connection.ts";
 import { readAllResults } from "#checker/model-check/check/executors/queue-results.ts";
-import { stateAnswer } from "#checker/model-check/check/report/answer.ts";
+import { stateAnswer } from "#checker/model-check/check/report/headline.ts";
 import { listRolloutNotes } from "#checker/model-check/check/rollout/rollout-lines.ts";
 import { summarizeRow } from "#checker/model-check/check/report/json.ts";
 import { countStates } from "#checker/model-check/check/report/remarks.ts";
 import type { Result, Row } from "#checker/model-check/check/result.ts";
 import { runCheck } from "#checker/model-check/check/run-plan.ts";
 import type { Task } from "#checker/model-check/check/task.ts";
-import { formatCheckScreen } from "#checker/cli/output/check-screen.ts";
+import { formatCheckScreen } from "#checker/cli/output/check-output.ts";
 import { chooseHint } from "#checker/cli/output/hints.ts";
 import { toVariant, type ModelConfig } from "#checker/library/arguments.ts";
 import { check } from "#checker/library/check-variant.ts";

@@ -11,7 +11,7 @@ import type { Plan } from "#checker/model-check/check/plan.ts";
 import type { Result } from "#checker/model-check/check/result.ts";
 import { leaveOpen, type Executor, type Task } from "#checker/model-check/check/task.ts";
 import { afterError } from "#checker/verdict/decide-verdict.ts";
-import { decideAnswer } from "#checker/model-check/check/culprits.ts";
+import { decideAnswer } from "#checker/model-check/check/primary-failure.ts";
 import { buildRow } from "./support.ts";
 import { nameSearch, buildTask, buildResult } from "#test/support/results.ts";
 import { createSeededFastCheckOptions } from "#test/support/seeded.ts";

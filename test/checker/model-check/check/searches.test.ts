@@ -21,7 +21,7 @@ import {
   transferAfterWrite,
   transferAroundWrite,
 } from "#checker/model-check/check/suite/faults/transfers.ts";
-import { createQuestion } from "#checker/model-check/check/question.ts";
+import { createQuestion } from "#checker/model-check/check/check-request.ts";
 import * as searches from "#checker/model-check/check/suite/searches.ts";
 import { findSkipReason } from "#checker/model-check/check/skip-reasons.ts";
 import { withoutStateSpaceReductions } from "#checker/core/exhaustive/reductions.ts";

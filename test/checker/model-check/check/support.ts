@@ -4,8 +4,8 @@ import type { VariantFile, VariantModule } from "#checker/api.ts";
 import type { QuestionOptions } from "#checker/model-check/check/check-options.ts";
 import { parseVariantDocument } from "#checker/model-check/options/variant-files.ts";
 import type { Plan } from "#checker/model-check/check/plan.ts";
-import { createQuestion } from "#checker/model-check/check/question.ts";
-import { stateAnswer } from "#checker/model-check/check/report/answer.ts";
+import { createQuestion } from "#checker/model-check/check/check-request.ts";
+import { stateAnswer } from "#checker/model-check/check/report/headline.ts";
 import type { Result, Row } from "#checker/model-check/check/result.ts";
 import {
   planFor,

@@ -17,7 +17,7 @@ import {
   findFatalError,
   listCulprits,
   selectForEachProperty,
-} from "#checker/model-check/check/culprits.ts";
+} from "#checker/model-check/check/primary-failure.ts";
 import { exitCodes } from "#checker/cli/exit-codes.ts";
 import { chooseHint } from "#checker/cli/output/hints.ts";
 import {

@@ -3,7 +3,7 @@
 import { describe, expect, test } from "vitest";
 
 import type { QuestionOptions } from "#checker/model-check/check/check-options.ts";
-import { stateAnswer } from "#checker/model-check/check/report/answer.ts";
+import { stateAnswer } from "#checker/model-check/check/report/headline.ts";
 import { contrastRows } from "#checker/model-check/check/report/differences.ts";
 import { summarizeRow } from "#checker/model-check/check/report/json.ts";
 import { formatJunitReport } from "#checker/model-check/check/report/junit.ts";

@@ -7,8 +7,8 @@ import { codeCoverage } from "#checker/verdict/coverage.ts";
 import { isViolation } from "#checker/verdict/result.ts";
 import type { QuestionOptions } from "#checker/model-check/check/check-options.ts";
 import type { Row } from "#checker/model-check/check/result.ts";
-import { decideAnswer } from "#checker/model-check/check/culprits.ts";
-import { formatCheckScreen } from "#checker/cli/output/check-screen.ts";
+import { decideAnswer } from "#checker/model-check/check/primary-failure.ts";
+import { formatCheckScreen } from "#checker/cli/output/check-output.ts";
 import { verifyTrace } from "#checker/library/replay/verify.ts";
 import { findCase } from "#test/support/corpus.ts";
 import {

@@ -3,7 +3,7 @@
 import { sumBy, uniqBy } from "es-toolkit";
 import { expect } from "vitest";
 
-import { formatCheckScreen } from "#checker/cli/output/check-screen.ts";
+import { formatCheckScreen } from "#checker/cli/output/check-output.ts";
 import { findCase } from "#test/support/corpus.ts";
 import { extendedTest, slowTest } from "#test/support/suite.ts";
 import { checkPart, formatScreen, type Part } from "./designs.support.ts";

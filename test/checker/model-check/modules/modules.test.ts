@@ -8,7 +8,7 @@ import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 
 import { replay } from "#checker/api.ts";
-import { listQuestions } from "#checker/model-check/check/question.ts";
+import { listQuestions } from "#checker/model-check/check/check-request.ts";
 import { runTask } from "#checker/model-check/check/run-task.ts";
 import { checkModel } from "#checker/core/check-model.ts";
 import { Limits } from "#checker/core/explore/limits.ts";

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 
-import { createQuestion, listQuestions } from "#checker/model-check/check/question.ts";
+import { createQuestion, listQuestions } from "#checker/model-check/check/check-request.ts";
 import type { ModelOptions } from "#checker/model-check/options/schema.ts";
 import { buildModel, resolveScenario, resolveVariant } from "#checker/model-check/options/setup.ts";
 import { withTimers } from "#checker/model-check/options/timers.ts";

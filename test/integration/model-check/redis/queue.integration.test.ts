@@ -16,7 +16,7 @@ import { runCheck } from "#checker/model-check/check/run-plan.ts";
 import { connectToRedis, nameJob } from "#checker/model-check/check/executors/queue-connection.ts";
 import { TaskQueue } from "#checker/model-check/check/executors/queue.ts";
 import type { Task } from "#checker/model-check/check/task.ts";
-import { decideAnswer } from "#checker/model-check/check/culprits.ts";
+import { decideAnswer } from "#checker/model-check/check/primary-failure.ts";
 import { writeModule } from "#test/checker/model-check/modules/modules.support.ts";
 import { planFor, scaleSamples, selectTasks } from "#test/support/plan.ts";
 import {

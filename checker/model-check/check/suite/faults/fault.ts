@@ -9,7 +9,7 @@
 
 import { compact, pick, union } from "es-toolkit";
 
-import type { Question } from "#checker/model-check/check/question.ts";
+import type { Question } from "#checker/model-check/check/check-request.ts";
 import { excludesStart } from "#checker/model-check/check/skip-reasons.ts";
 import {
   isAllowed,

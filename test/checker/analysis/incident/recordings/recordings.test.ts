@@ -5,14 +5,14 @@ import { stripVTControlCharacters } from "node:util";
 import { expect, test } from "vitest";
 
 import { createLocalExecutor } from "#checker/model-check/check/executors/this-thread.ts";
-import { formatExplanation } from "#checker/cli/output/incident-screen.ts";
+import { formatExplanation } from "#checker/cli/output/incident-output.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import {
   compareRemedies,
   explainIncident,
   judgeIncident,
 } from "#checker/analysis/incident/incident.ts";
-import { listRemedies } from "#checker/analysis/incident/remedies/list-remedies.ts";
+import { listRemedies } from "#checker/analysis/incident/mitigations/list-mitigations.ts";
 import { renderReportFiles } from "#checker/analysis/incident/report/files.tsx";
 import { listCauses } from "#checker/analysis/incident/wording/explanation.ts";
 import {

@@ -15,7 +15,7 @@ import { expect } from "vitest";
 import { analyzeLogs } from "#checker/analysis/incident/explain/analysis.ts";
 import type { CheckedRemedy } from "#checker/analysis/incident/types.ts";
 import { composeAdvice, hasPreVoteEverywhere } from "#checker/analysis/incident/wording/fix.ts";
-import { describeRemedies } from "#checker/analysis/incident/wording/remedies.ts";
+import { describeRemedies } from "#checker/analysis/incident/wording/mitigations.ts";
 import { findSituation } from "#test/checker/analysis/incident/helpers.ts";
 import { slowTest } from "#test/support/suite.ts";
 import { readLogs } from "#checker/analysis/logs/parse/read-logs.ts";

@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import type { Verdict } from "#checker/verdict/result.ts";
 import type { Result } from "#checker/model-check/check/result.ts";
 import { judgeIncident } from "#checker/analysis/incident/incident.ts";
-import { describeRemedies } from "#checker/analysis/incident/wording/remedies.ts";
+import { describeRemedies } from "#checker/analysis/incident/wording/mitigations.ts";
 import { builtInScenarios } from "#model/cluster/scenarios/catalog.ts";
 import { explainLogs, getVariantByName } from "#test/checker/analysis/incident/helpers.ts";
 import { bootstrap, writeLogs } from "#test/checker/analysis/incident/script.ts";

@@ -10,7 +10,7 @@ import { createLocalExecutor } from "#checker/model-check/check/executors/this-t
 import { ThreadPool } from "#checker/model-check/check/executors/threads.ts";
 import { buildReport } from "#checker/model-check/check/report/json.ts";
 import type { Executor } from "#checker/model-check/check/task.ts";
-import { decideAnswer } from "#checker/model-check/check/culprits.ts";
+import { decideAnswer } from "#checker/model-check/check/primary-failure.ts";
 import { planFor, scaleSamples } from "#test/support/plan.ts";
 import { ifExtended, slowTest } from "#test/support/suite.ts";
 

@@ -7,7 +7,7 @@ import {
   stateAnswer,
   stateComparison,
   stateHeadline,
-} from "#checker/model-check/check/report/answer.ts";
+} from "#checker/model-check/check/report/headline.ts";
 import type { Result } from "#checker/model-check/check/result.ts";
 import {
   buildRow,

@@ -5,12 +5,12 @@ import { join } from "node:path";
 
 import { expect, test } from "vitest";
 
-import { stateHeadline } from "#checker/model-check/check/report/answer.ts";
+import { stateHeadline } from "#checker/model-check/check/report/headline.ts";
 import { describeFigures } from "#checker/model-check/check/report/comparison.ts";
 import { saveDirectory } from "#checker/model-check/check/report/files.ts";
 import { listDetails } from "#checker/model-check/check/report/remarks.ts";
 import { listSearchLines } from "#checker/model-check/check/report/search-lines.ts";
-import { formatCheckScreen } from "#checker/cli/output/check-screen.ts";
+import { formatCheckScreen } from "#checker/cli/output/check-output.ts";
 import type { Difference } from "#checker/model-check/methods/comparison/figures.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { OutputFolder } from "#traces/save/output-folder.ts";

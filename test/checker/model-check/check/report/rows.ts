@@ -4,7 +4,7 @@ import type { Decision } from "#checker/verdict/decide-verdict.ts";
 import type { Verdict } from "#checker/verdict/result.ts";
 import type { Bounds } from "#checker/model-check/check/bounds.ts";
 import type { QuestionOptions } from "#checker/model-check/check/check-options.ts";
-import { createQuestion } from "#checker/model-check/check/question.ts";
+import { createQuestion } from "#checker/model-check/check/check-request.ts";
 import type { Result, Row } from "#checker/model-check/check/result.ts";
 import type { RecoveryTimeEstimate } from "#checker/core/findings/recovery-estimate.ts";
 import { resolveVariant } from "#checker/model-check/options/setup.ts";

@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 
 import type { VariantFile } from "#checker/api.ts";
 import type { QuestionOptions } from "#checker/model-check/check/check-options.ts";
-import { stateAnswer } from "#checker/model-check/check/report/answer.ts";
+import { stateAnswer } from "#checker/model-check/check/report/headline.ts";
 import { buildAskedSetup } from "#checker/model-check/check/suite/searches.ts";
 import type { Task } from "#checker/model-check/check/task.ts";
 import { replay, parseTrace } from "#checker/library/traces.ts";

@@ -9,11 +9,11 @@ import { expect, test } from "vitest";
 
 import { createCluster, type ScenarioFile, type UserProperty } from "#checker/api.ts";
 import type { QuestionOptions } from "#checker/model-check/check/check-options.ts";
-import { createQuestion } from "#checker/model-check/check/question.ts";
+import { createQuestion } from "#checker/model-check/check/check-request.ts";
 import { describeChangedRecords } from "#checker/model-check/check/report/changed-records.ts";
 import { saveDirectory } from "#checker/model-check/check/report/files.ts";
 import type { Row } from "#checker/model-check/check/result.ts";
-import { formatCheckScreen } from "#checker/cli/output/check-screen.ts";
+import { formatCheckScreen } from "#checker/cli/output/check-output.ts";
 import { buildModel, resolveVariant } from "#checker/model-check/options/setup.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import { listScenarioMembers } from "#model/cluster/scenarios/scenarios.ts";

@@ -9,9 +9,9 @@
  */
 
 import type { Observation } from "#checker/real-code/run/run.ts";
-import { Chaser } from "#checker/real-code/random/chases.ts";
+import { Chaser } from "#checker/real-code/random/follow-ups.ts";
 import type { PlannedStep } from "#checker/real-code/random/nemesis.ts";
-import { classifyEffects } from "#checker/real-code/random/situations.ts";
+import { classifyEffects } from "#checker/real-code/random/coverage-keys.ts";
 import { sometimes } from "#checker/core/random.ts";
 import {
   listPossibleFaults,
@@ -19,7 +19,7 @@ import {
   type ScenarioStep,
   type SweepFaultName,
 } from "./faults.ts";
-import type { Stage } from "./stage.ts";
+import type { Stage } from "./scenario-driver.ts";
 
 /** One way in which a fault can strike. */
 export interface SweepPoint {

@@ -11,10 +11,10 @@ import type { RunMessage } from "#checker/real-code/run/network.ts";
 import type { Run } from "#checker/real-code/run/run.ts";
 import type { StepOp } from "#checker/real-code/run/schedule.ts";
 import { flush, passTime } from "#checker/real-code/random/deliveries.ts";
-import type { Guide } from "#checker/real-code/random/guide.ts";
+import type { Guide } from "#checker/real-code/random/coverage-map.ts";
 import { Nemesis, type PlannedStep } from "#checker/real-code/random/nemesis.ts";
-import type { Permission } from "#checker/real-code/random/permission.ts";
-import { calmProfile } from "#checker/real-code/random/profile.ts";
+import type { Permission } from "#checker/real-code/random/features.ts";
+import { calmProfile } from "#checker/real-code/random/fault-mix.ts";
 import { sometimes, type Random } from "#checker/core/random.ts";
 
 /** What becomes of the messages of a member that is cut off. */

@@ -19,7 +19,7 @@ import { join } from "node:path";
 import { compact, dropWhile, sumBy, uniq, partition, zip } from "es-toolkit";
 
 import { isAboutSafety } from "#checker/verdict/result.ts";
-import { stateHeadline, stateRowAnswer } from "#checker/model-check/check/report/answer.ts";
+import { stateHeadline, stateRowAnswer } from "#checker/model-check/check/report/headline.ts";
 import { contrastRows } from "#checker/model-check/check/report/differences.ts";
 import { findShownTrace, findStuckRun } from "#checker/model-check/check/report/files.ts";
 import type { SavedFiles } from "#checker/model-check/check/report/saved-files.ts";
@@ -41,7 +41,7 @@ import {
 } from "#checker/model-check/check/report/table.ts";
 import { isInTable, type Result, type Row } from "#checker/model-check/check/result.ts";
 import type { Task } from "#checker/model-check/check/task.ts";
-import { decideAnswer, findCulprit } from "#checker/model-check/check/culprits.ts";
+import { decideAnswer, findCulprit } from "#checker/model-check/check/primary-failure.ts";
 import { formatCounterexample } from "#traces/render/counterexample.ts";
 import { formatDuration, formatWithThousandsSeparators, wrapText } from "#traces/util/format.ts";
 import { quorateVersion } from "#traces/util/version.ts";

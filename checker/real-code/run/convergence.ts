@@ -6,9 +6,9 @@
 import { isSubset } from "es-toolkit";
 
 import { formatCountWithNoun } from "#traces/util/format.ts";
-import type { CalmCluster } from "./calm-cluster.ts";
+import type { CalmCluster } from "./fault-free-cluster.ts";
 import type { ClientRequest } from "./client-checks.ts";
-import { formatMemberIds, reachGoal } from "./goals.ts";
+import { formatMemberIds, reachGoal } from "./wait-for-goal.ts";
 import { hasOpenEntry, reportedTermAt, type MemberState } from "./member-state.ts";
 import { countRounds } from "./rounds.ts";
 import type { RecoveryCost } from "./run.ts";

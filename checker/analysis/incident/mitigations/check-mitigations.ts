@@ -7,7 +7,7 @@
 import { isAboutSafety } from "#checker/verdict/result.ts";
 import { planCheck } from "#checker/model-check/check/plan.ts";
 import { runCheck } from "#checker/model-check/check/run-plan.ts";
-import { createQuestion, type Question } from "#checker/model-check/check/question.ts";
+import { createQuestion, type Question } from "#checker/model-check/check/check-request.ts";
 import { hasUnrecoveredRuns } from "#checker/model-check/check/result.ts";
 import type { Executor } from "#checker/model-check/check/task.ts";
 import type { CheckedRemedy, Remedy } from "#checker/analysis/incident/types.ts";

@@ -9,21 +9,21 @@
 import { minBy, range, sumBy } from "es-toolkit";
 
 import { maxMembers } from "#checker/real-code/protocol/schema.ts";
-import { drawSeed } from "#checker/real-code/run/calm-cluster.ts";
+import { drawSeed } from "#checker/real-code/run/fault-free-cluster.ts";
 import type { Run } from "#checker/real-code/run/run.ts";
 import type { Setup } from "#checker/real-code/run/schedule.ts";
-import { recoverIfUnusual } from "#checker/real-code/random/endings.ts";
-import type { Guide } from "#checker/real-code/random/guide.ts";
-import { takeFurtherMoves } from "#checker/real-code/random/moves.ts";
+import { recoverIfUnusual } from "#checker/real-code/random/liveness-phase.ts";
+import type { Guide } from "#checker/real-code/random/coverage-map.ts";
+import { takeFurtherMoves } from "#checker/real-code/random/actions.ts";
 import { Nemesis, type PlannedRun } from "#checker/real-code/random/nemesis.ts";
-import type { Permission } from "#checker/real-code/random/permission.ts";
+import type { Permission } from "#checker/real-code/random/features.ts";
 import { Random, rarely, sometimes } from "#checker/core/random.ts";
-import { Director, type SweepPoint } from "./director.ts";
-import { endings, recoverFromScenario, succession, takeEnding } from "./endings.ts";
+import { Director, type SweepPoint } from "./fault-injector.ts";
+import { endings, recoverFromScenario, succession, takeEnding } from "./probes.ts";
 import { sweepFaults } from "./faults.ts";
 import { sweepScenarios, takeActs } from "./scenarios.ts";
 import type { SweepScenario } from "./script.ts";
-import { Stage } from "./stage.ts";
+import { Stage } from "./scenario-driver.ts";
 
 interface Entry {
   /** The point, in the most unusual situation in which a run has passed it. */

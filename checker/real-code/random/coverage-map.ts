@@ -8,7 +8,7 @@ import { minBy } from "es-toolkit";
 import type { RunMessage } from "#checker/real-code/run/network.ts";
 import type { Observation, Run } from "#checker/real-code/run/run.ts";
 import type { StepOp } from "#checker/real-code/run/schedule.ts";
-import { classifyPair, compare, hasConflict, pairClasses } from "./situations.ts";
+import { classifyPair, compare, hasConflict, pairClasses } from "./coverage-keys.ts";
 
 /** The deliveries of one label, to a leader, another voter or an outsider, from an earlier, the same or a later term. */
 interface Deliveries {

@@ -5,7 +5,7 @@ import { expect, test, vi } from "vitest";
 import * as planning from "#checker/model-check/check/plan.ts";
 import type { Result } from "#checker/model-check/check/result.ts";
 import * as running from "#checker/model-check/check/run-plan.ts";
-import { checkRemedies } from "#checker/analysis/incident/remedies/check-remedies.ts";
+import { checkRemedies } from "#checker/analysis/incident/mitigations/check-mitigations.ts";
 import type { Remedy } from "#checker/analysis/incident/types.ts";
 import { builtInScenarios } from "#model/cluster/scenarios/catalog.ts";
 import { getVariantByName } from "#test/checker/analysis/incident/helpers.ts";

@@ -4,7 +4,7 @@ import { findDifference, type RunDifference } from "#checker/real-code/failures/
 import { recordRun } from "#checker/real-code/failures/record.ts";
 import type { OptionalField } from "#checker/real-code/run/properties.ts";
 import type { Observation, RecoveryCost, Run } from "#checker/real-code/run/run.ts";
-import { exerciseTests, riskySituations, visitEffects, type Effect } from "./effects.ts";
+import { exerciseTests, riskySituations, visitEffects, type Effect } from "#checker/real-code/random/effects.ts";
 
 export interface WorstCase {
   runs: number;

@@ -1,11 +1,11 @@
 /** Ends the faults of a run, and demands that the cluster recovers. It then gets some *tasks*, such as a read or a transfer. */
 
 import { Random } from "#checker/core/random.ts";
-import { CalmCluster } from "./calm-cluster.ts";
+import { CalmCluster } from "./fault-free-cluster.ts";
 import type { RecoveryRecord, Run } from "./run.ts";
 import type { RecoveryPlan } from "./schedule.ts";
-import { answerClients, limitRounds, settleCluster } from "./settling.ts";
-import { performTask } from "./tasks.ts";
+import { answerClients, limitRounds, settleCluster } from "./convergence.ts";
+import { performTask } from "./liveness-goals.ts";
 
 export async function recover(run: Run, plan: RecoveryPlan): Promise<void> {
   const record: RecoveryRecord = { plan, start: run.steps.length, marks: [] };

@@ -8,9 +8,9 @@ import type { Match } from "#checker/analysis/incident/explain/match.ts";
 import { listModels } from "#checker/analysis/incident/explain/models.ts";
 import type { Settings } from "#checker/analysis/incident/explain/settings.ts";
 import type { CheckedRemedy } from "#checker/analysis/incident/types.ts";
-import { listRemedies } from "#checker/analysis/incident/remedies/list-remedies.ts";
+import { listRemedies } from "#checker/analysis/incident/mitigations/list-mitigations.ts";
 import { listEpisodeLines } from "#checker/analysis/incident/reproduction/episodes.ts";
-import { describeRemedies } from "#checker/analysis/incident/wording/remedies.ts";
+import { describeRemedies } from "#checker/analysis/incident/wording/mitigations.ts";
 import { noNode } from "#model/raft/ids.ts";
 import { getVariantByName, listEpisodes } from "#test/checker/analysis/incident/helpers.ts";
 import {

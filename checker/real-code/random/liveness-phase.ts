@@ -5,7 +5,7 @@
 
 import { difference, minBy, range } from "es-toolkit";
 
-import { drawSeed } from "#checker/real-code/run/calm-cluster.ts";
+import { drawSeed } from "#checker/real-code/run/fault-free-cluster.ts";
 import {
   hasOpenEntry,
   isQuorumOf,
@@ -13,13 +13,13 @@ import {
   type MemberState,
 } from "#checker/real-code/run/member-state.ts";
 import { canGoOn } from "#checker/real-code/run/quorums.ts";
-import { recover } from "#checker/real-code/run/recovery.ts";
+import { recover } from "#checker/real-code/run/liveness-check.ts";
 import type { TaskName } from "#checker/real-code/run/schedule.ts";
 import { isSameSet } from "#checker/real-code/run/voter-checks.ts";
 import { rarely, sometimes } from "#checker/core/random.ts";
 import { spread } from "./deliveries.ts";
 import type { Nemesis } from "./nemesis.ts";
-import { mayMove, requestNames } from "./profile.ts";
+import { mayMove, requestNames } from "./fault-mix.ts";
 import { submitRequest } from "./requests.ts";
 
 /** The incident takes as long as a whole run. */

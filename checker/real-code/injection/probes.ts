@@ -3,18 +3,18 @@
  * elected, or votes. So after its scenario, each run has one of a few *endings*, and then a recovery.
  */
 
-import { membershipOps } from "#checker/real-code/run/answer-errors.ts";
-import { drawSeed } from "#checker/real-code/run/calm-cluster.ts";
-import { recover } from "#checker/real-code/run/recovery.ts";
+import { membershipOps } from "#checker/real-code/run/response-errors.ts";
+import { drawSeed } from "#checker/real-code/run/fault-free-cluster.ts";
+import { recover } from "#checker/real-code/run/liveness-check.ts";
 import type { TaskName } from "#checker/real-code/run/schedule.ts";
-import { readAtOldLeader, write } from "#checker/real-code/random/chases.ts";
+import { readAtOldLeader, write } from "#checker/real-code/random/follow-ups.ts";
 import { flush } from "#checker/real-code/random/deliveries.ts";
 import { runElection, prepare } from "#checker/real-code/random/elections.ts";
-import { drawTasks, pickLastFault } from "#checker/real-code/random/endings.ts";
+import { drawTasks, pickLastFault } from "#checker/real-code/random/liveness-phase.ts";
 import { listTargets, submitRequest } from "#checker/real-code/random/requests.ts";
 import { rarely, sometimes, usually } from "#checker/core/random.ts";
 import type { SweepScenario } from "./script.ts";
-import { settleStage, type Stage } from "./stage.ts";
+import { settleStage, type Stage } from "./scenario-driver.ts";
 
 /** Returns the leader, and then the members that it reaches, or null if there is none. */
 type LeaderChoice = (stage: Stage, victim: number) => Promise<readonly number[] | null>;

@@ -6,7 +6,7 @@
 import { difference } from "es-toolkit";
 
 import { rarely, sometimes, usually } from "#checker/core/random.ts";
-import { chaseRead, readAtOldLeader, write } from "./chases.ts";
+import { chaseRead, readAtOldLeader, write } from "./follow-ups.ts";
 import {
   deliverDuringStall,
   deliverOld,
@@ -20,7 +20,7 @@ import {
 } from "./deliveries.ts";
 import { addShadow, runElection, prepare, raiseTerm, tellTerm } from "./elections.ts";
 import type { Nemesis } from "./nemesis.ts";
-import type { RequestName } from "./profile.ts";
+import type { RequestName } from "./fault-mix.ts";
 import { drawRequest, submitRequest } from "./requests.ts";
 
 /** How often the consequences of each late message come before the next one. */

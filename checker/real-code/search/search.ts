@@ -24,17 +24,17 @@ import { replaySchedule } from "#checker/real-code/run/replay.ts";
 import { Run, type RunOptions } from "#checker/real-code/run/run.ts";
 import type { Setup } from "#checker/real-code/run/schedule.ts";
 import type { SweepScenario } from "#checker/real-code/injection/script.ts";
-import { expectedSteps, Sweep, type SweepCoverage } from "#checker/real-code/injection/sweep.ts";
+import { expectedSteps, Sweep, type SweepCoverage } from "#checker/real-code/injection/systematic-injection.ts";
 import { isConfirmed } from "#checker/verdict/real-code.ts";
 import { LimitReachedError, type StopReason } from "#checker/core/explore/limits.ts";
 import { Random } from "#checker/core/random.ts";
 import { formatWithThousandsSeparators } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { FailureList, type FailureOptions } from "./failure-list.ts";
-import { Guide } from "./guide.ts";
-import { drawSetup, takeFirstMoves } from "./moves.ts";
-import { Nemesis, type PlannedRun } from "./nemesis.ts";
-import { createPermission, type Ingredient, type Permission } from "./permission.ts";
+import { Guide } from "#checker/real-code/random/coverage-map.ts";
+import { drawSetup, takeFirstMoves } from "#checker/real-code/random/actions.ts";
+import { Nemesis, type PlannedRun } from "#checker/real-code/random/nemesis.ts";
+import { createPermission, type Ingredient, type Permission } from "#checker/real-code/random/features.ts";
 import { Statistics } from "./statistics.ts";
 
 export interface SearchOptions extends AdapterOptions, FailureOptions {

@@ -3,7 +3,7 @@
 import { pick } from "es-toolkit";
 
 import type { SavedRun } from "#checker/real-code/failures/saved-run.ts";
-import { excerptLines } from "#checker/real-code/protocol/last-words.ts";
+import { excerptLines } from "#checker/real-code/protocol/error-output.ts";
 import { formatRunTable } from "#checker/real-code/report/run-table.ts";
 import type { ReportedFailure, TestReport } from "#checker/real-code/report/schema.ts";
 import {

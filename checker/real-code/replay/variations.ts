@@ -12,13 +12,13 @@ import { isEqual, uniq } from "es-toolkit";
 import { listReactions, type Reaction } from "#checker/real-code/failures/differences.ts";
 import { recordRun } from "#checker/real-code/failures/record.ts";
 import type { SavedRun } from "#checker/real-code/failures/saved-run.ts";
-import { drawSeed } from "#checker/real-code/run/calm-cluster.ts";
-import { recover } from "#checker/real-code/run/recovery.ts";
+import { drawSeed } from "#checker/real-code/run/fault-free-cluster.ts";
+import { recover } from "#checker/real-code/run/liveness-check.ts";
 import type { Run } from "#checker/real-code/run/run.ts";
 import type { Setup } from "#checker/real-code/run/schedule.ts";
-import { takeFirstMoves, takeFurtherMoves } from "#checker/real-code/random/moves.ts";
+import { takeFirstMoves, takeFurtherMoves } from "#checker/real-code/random/actions.ts";
 import type { Nemesis } from "#checker/real-code/random/nemesis.ts";
-import type { RunOrigin } from "#checker/real-code/random/search.ts";
+import type { RunOrigin } from "#checker/real-code/search/search.ts";
 import { rarely, sometimes, usually, type Random } from "#checker/core/random.ts";
 import { Follower } from "./follower.ts";
 

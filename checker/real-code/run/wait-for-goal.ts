@@ -7,7 +7,7 @@
 
 import { sometimes } from "#checker/core/random.ts";
 import { formatList } from "#traces/util/format.ts";
-import type { CalmCluster } from "./calm-cluster.ts";
+import type { CalmCluster } from "./fault-free-cluster.ts";
 import { describeGaps, findGaps } from "./gaps.ts";
 import type { PropertyName } from "./properties.ts";
 import { hasStrandedVoter } from "./quorums.ts";

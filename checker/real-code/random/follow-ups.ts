@@ -12,7 +12,7 @@ import { deliverOldAnswers, flush, spread } from "./deliveries.ts";
 import { runElection, prepare } from "./elections.ts";
 import type { Nemesis } from "./nemesis.ts";
 import { submitRequest } from "./requests.ts";
-import { logEndOf } from "./situations.ts";
+import { logEndOf } from "./coverage-keys.ts";
 
 const maxAttempts = 5;
 

@@ -7,7 +7,7 @@ import type { JobKind } from "#checker/real-code/protocol/schema.ts";
 import type { Run } from "#checker/real-code/run/run.ts";
 import type { Setup } from "#checker/real-code/run/schedule.ts";
 import type { Random } from "#checker/core/random.ts";
-import type { Ingredient, Permission } from "./permission.ts";
+import type { Ingredient, Permission } from "./features.ts";
 
 /** The moves that are one step at one member, with the weights from which a run draws each one's share. */
 const requestWeights = {

@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { lastIndexOf } from "#checker/real-code/run/member-state.ts";
 import type { Run } from "#checker/real-code/run/run.ts";
 import type { Step } from "#checker/real-code/run/schedule.ts";
-import type { SearchOptions } from "#checker/real-code/random/search.ts";
+import type { SearchOptions } from "#checker/real-code/search/search.ts";
 import { sweepFaultNames } from "#checker/real-code/injection/faults.ts";
 import { sweepScenarios } from "#checker/real-code/injection/scenarios.ts";
 import { getTestSeed } from "#test/support/seeded.ts";

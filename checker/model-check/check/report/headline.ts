@@ -5,9 +5,9 @@ import { difference, union, uniq } from "es-toolkit";
 import { codeCoverage, unmeasuredObject } from "#checker/verdict/coverage.ts";
 import type { Answer } from "#checker/verdict/decide.ts";
 import { isAboutSafety, isViolation } from "#checker/verdict/result.ts";
-import { decideAnswer, findCulprit } from "#checker/model-check/check/culprits.ts";
+import { decideAnswer, findCulprit } from "#checker/model-check/check/primary-failure.ts";
 import { describeBug } from "#checker/model-check/check/known-bugs.ts";
-import { isAboutOneScenario, type Question } from "#checker/model-check/check/question.ts";
+import { isAboutOneScenario, type Question } from "#checker/model-check/check/check-request.ts";
 import {
   curesLivelock,
   isInTable,

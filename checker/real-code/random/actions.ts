@@ -1,10 +1,10 @@
 /** Draws one run: where it starts, its moves, and whether it ends with a recovery. */
 
 import { maxMembers } from "#checker/real-code/protocol/schema.ts";
-import { drawSeed } from "#checker/real-code/run/calm-cluster.ts";
+import { drawSeed } from "#checker/real-code/run/fault-free-cluster.ts";
 import type { Setup } from "#checker/real-code/run/schedule.ts";
 import { rarely, sometimes, usually, type Random } from "#checker/core/random.ts";
-import { chaseRead, Chaser, write } from "./chases.ts";
+import { chaseRead, Chaser, write } from "./follow-ups.ts";
 import {
   passTime,
   deliverRareMessages,
@@ -13,10 +13,10 @@ import {
   spreadAndPump,
 } from "./deliveries.ts";
 import { duel, echo, electSomebody, runElection } from "./elections.ts";
-import { recoverIfUnusual, recoverWithTasks } from "./endings.ts";
+import { recoverIfUnusual, recoverWithTasks } from "./liveness-phase.ts";
 import type { Nemesis } from "./nemesis.ts";
-import { comeBack, playInterlude, pileUp, straggle, usurp } from "./plots.ts";
-import type { MoveName } from "./profile.ts";
+import { comeBack, playInterlude, pileUp, straggle, usurp } from "./fault-schedules.ts";
+import type { MoveName } from "./fault-mix.ts";
 import { drawRequest, relieve, submitRequest } from "./requests.ts";
 
 /** Three voters find most bugs soonest. Some need four or five. */

@@ -3,10 +3,10 @@
 import { intersection, without } from "es-toolkit";
 
 import { sometimes } from "#checker/core/random.ts";
-import type { CalmCluster } from "./calm-cluster.ts";
-import { lastingTimeouts, reachGoal } from "./goals.ts";
+import type { CalmCluster } from "./fault-free-cluster.ts";
+import { lastingTimeouts, reachGoal } from "./wait-for-goal.ts";
 import type { TaskName } from "./schedule.ts";
-import { limitRounds, settleCluster, writeToAll } from "./settling.ts";
+import { limitRounds, settleCluster, writeToAll } from "./convergence.ts";
 
 /** Long enough for any follower to campaign twice, so that its term is ahead of the others'. */
 const cutOffTimeouts = 2;

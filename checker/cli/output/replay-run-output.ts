@@ -5,7 +5,7 @@ import type { ReplayedRun, ReplayReport } from "#checker/real-code/report/schema
 import { toPlainLine } from "#traces/util/escape.ts";
 import { formatList } from "#traces/util/format.ts";
 import { formatPath, formatSections, formatVerdict, joinParagraphs } from "./layout.ts";
-import { formatRun } from "./test-screen.ts";
+import { formatRun } from "./test-output.ts";
 
 /** @param runs - The failing run of each result that has one. */
 export function formatReplayScreen(
