@@ -25,7 +25,7 @@ import {
   prepareGraph,
   startsWithoutWayToLeader,
 } from "./exhaustive/progress/progress-analysis.ts";
-import { searchFrom, type SearchAnswer } from "./exhaustive/progress/search-from.ts";
+import { searchFrom, type SearchOutcome } from "./exhaustive/progress/search-from.ts";
 import { flagStatesWithLeader } from "./exhaustive/progress/state-flags.ts";
 import { searchWayOut } from "./exhaustive/progress/trap.ts";
 import {
@@ -68,17 +68,19 @@ function describeRefutation({ kind, goal, property }: TraceClaim): string {
   return `the ${kind === "lasso" ? "cycle" : "execution"} does not violate ${property}`;
 }
 
-const searches: Record<Obligation, (execution: ModelExecution, claim: TraceClaim) => SearchAnswer> =
-  {
-    goalIsUnreachable: showGoalIsUnreachable,
-    leaderIsUnreachable: showLeaderIsUnreachable,
-    leaderIsUnstable: showLeaderIsUnstable,
-    clusterHadSettled: (execution) => showSettledBeforeWrite(execution, flagSettledStates),
-    leaderWasStable: (execution) => showSettledBeforeWrite(execution, flagStableSettledStates),
-  };
+const searches: Record<
+  Obligation,
+  (execution: ModelExecution, claim: TraceClaim) => SearchOutcome
+> = {
+  goalIsUnreachable: showGoalIsUnreachable,
+  leaderIsUnreachable: showLeaderIsUnreachable,
+  leaderIsUnstable: showLeaderIsUnstable,
+  clusterHadSettled: (execution) => showSettledBeforeWrite(execution, flagSettledStates),
+  leaderWasStable: (execution) => showSettledBeforeWrite(execution, flagStableSettledStates),
+};
 
 /** Shows that the cluster cannot recover from the state in which the trace's faults stop. */
-function showGoalIsUnreachable({ setup, path }: ModelExecution, claim: TraceClaim): SearchAnswer {
+function showGoalIsUnreachable({ setup, path }: ModelExecution, claim: TraceClaim): SearchOutcome {
   const goal = recoveryGoals.find(({ name }) => name === claim.goal)!;
   const { outcome } = searchWayOut(setup, path.steps[claim.step! - 1]!.after.localStates, goal);
   if (outcome === "undecided") return "undecided";
@@ -86,7 +88,10 @@ function showGoalIsUnreachable({ setup, path }: ModelExecution, claim: TraceClai
 }
 
 /** Shows that no stable leader can follow the trace without a new fault. Restarts and heals may occur. */
-function showLeaderIsUnreachable({ setup, path }: ModelExecution, claim: TraceClaim): SearchAnswer {
+function showLeaderIsUnreachable(
+  { setup, path }: ModelExecution,
+  claim: TraceClaim,
+): SearchOutcome {
   return searchFrom(setup, [path.state], edgeLabelFlags.fault, (explored) => {
     if (startsWithoutWayToLeader(prepare(explored, setup, claim))) return "shown";
 
@@ -99,7 +104,7 @@ function showLeaderIsUnreachable({ setup, path }: ModelExecution, claim: TraceCl
 }
 
 /** Shows that the cluster can go on forever without a stable leader, even without faults and repairs. */
-function showLeaderIsUnstable({ setup, path }: ModelExecution, claim: TraceClaim): SearchAnswer {
+function showLeaderIsUnstable({ setup, path }: ModelExecution, claim: TraceClaim): SearchOutcome {
   const collisions = stopsColliding(setup, claim) ? edgeLabelFlags.collision : 0;
   return searchFrom(setup, [path.state], faultOrRepairLabels | collisions, (explored) => {
     const longest = findLongestPath(prepare(explored, setup, claim), timeToStableLeader);
@@ -122,7 +127,7 @@ const prepare = (explored: ClusterSearchResult, setup: ModelSetup, claim: TraceC
 function showSettledBeforeWrite(
   { setup, path: { states, steps } }: ModelExecution,
   flagStates: typeof flagSettledStates,
-): SearchAnswer {
+): SearchOutcome {
   const write = steps.findLastIndex(({ action }) => action.kind === "propose");
   const unsettles = ({ action, before, edgeLabels }: ClusterStep): boolean =>
     (edgeLabels & leaderChangeLabels) !== 0 ||

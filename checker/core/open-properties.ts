@@ -10,7 +10,7 @@ import { union } from "es-toolkit";
 import { findBest, findRun, isFinallyRefuted } from "./findings/best-finding.ts";
 import { isSuspected, isViolated } from "./findings/finding.ts";
 import type { Method, MethodRun, Problem } from "./findings/method.ts";
-import { withPremises } from "./properties/implications.ts";
+import { withPrerequisites } from "./properties/implications.ts";
 import type { Property } from "./properties/properties.ts";
 
 /** Lists the properties that a method accepts, that still matter, and about which it could say more. */
@@ -34,7 +34,7 @@ function listNeeded({ properties, setup }: Problem, earlier: readonly MethodRun[
   if (setup.searchConfig.network.skew === "async") return [...properties];
 
   const unrefuted = properties.filter((property) => !isViolated(findBest(property, earlier)));
-  return union(properties, withPremises(unrefuted));
+  return union(properties, withPrerequisites(unrefuted));
 }
 
 function canSayMore(method: Method, property: Property, earlier: readonly MethodRun[]): boolean {
@@ -64,7 +64,7 @@ export const listUndecided = ({ properties }: Problem, runs: readonly MethodRun[
 
 /** Lists the properties that hold by a proof. */
 export function listProved({ properties }: Problem, runs: readonly MethodRun[]): Property[] {
-  return withPremises(properties).filter((property) => {
+  return withPrerequisites(properties).filter((property) => {
     const best = findBest(property, runs);
     return best?.verdict === "holds" && findRun(best, runs).kind === "proof";
   });

@@ -3,7 +3,7 @@ import { uniformInt } from "pure-rand/distribution/uniformInt";
 import { xoroshiro128plus } from "pure-rand/generator/xoroshiro128plus";
 
 /** The probabilities of the random searches, in percent. Their exact values matter little. */
-export const [rarely, sometimes, usually] = [20, 50, 80];
+export const [lowChancePercent, evenChancePercent, highChancePercent] = [20, 50, 80];
 
 /** Makes pseudorandom choices that depend only on a 32-bit seed. */
 export class Random {
@@ -24,7 +24,7 @@ export class Random {
   }
 
   /** It draws nothing for 0, so a fault that is switched off does not change what a seed selects. */
-  happens(percent: number): boolean {
+  chance(percent: number): boolean {
     return percent > 0 && this.drawInteger(100) < percent;
   }
 

@@ -2,17 +2,20 @@
 
 import { isPlainObject, pick } from "es-toolkit";
 
-import type { Answer } from "#checker/verdict/decide.ts";
+import type { OverallVerdict } from "#checker/verdict/decide.ts";
 import {
   checkOptionSchemas,
   flagNames,
-  type QuestionOptions,
+  type CheckRequestOptions,
 } from "#checker/model-check/check/check-options.ts";
-import { findFatalError, selectForEachProperty } from "#checker/model-check/check/primary-failure.ts";
+import {
+  findFatalError,
+  selectForEachProperty,
+} from "#checker/model-check/check/primary-failure.ts";
 import { computeDeadlineMs } from "#checker/core/default-limits.ts";
 import { createLocalExecutor } from "#checker/model-check/check/executors/this-thread.ts";
 import { planCheck } from "#checker/model-check/check/plan.ts";
-import { createQuestion } from "#checker/model-check/check/check-request.ts";
+import { createCheckRequest } from "#checker/model-check/check/check-request.ts";
 import { listSearchResults, summarizeRow } from "#checker/model-check/check/report/json.ts";
 import type { RowSummary, ReportedResult } from "#checker/model-check/check/report/schema.ts";
 import type { Row } from "#checker/model-check/check/result.ts";
@@ -29,7 +32,9 @@ import { parseTexts, toVariant, type ModelConfig, type WithText } from "./argume
 import type { AcceptedPropertyText } from "./property-name.ts";
 
 /** The options of {@link check}. Each has the name of the command's flag, in camelCase. */
-export interface CheckOptions extends WithText<Pick<QuestionOptions, (typeof flagNames)[number]>> {
+export interface CheckOptions extends WithText<
+  Pick<CheckRequestOptions, (typeof flagNames)[number]>
+> {
   /**
    * The only properties to check: built-in names, the groups "safety" and "liveness", custom
    * properties, or the paths of files that export some. Each must be decided.
@@ -54,7 +59,7 @@ type SpellCheckedOptions<Variant extends string, Text extends string> = Omit<
 
 /** The result of {@link check}. */
 export interface CheckResult {
-  readonly verdict: Answer;
+  readonly verdict: OverallVerdict;
   /** The verdict and the scopes of each property. It is one entry of `summary` in report.json. */
   readonly summary: RowSummary;
   /** The trace of the most important violation, or null unless the verdict is "fail". */
@@ -91,7 +96,9 @@ export async function check<Variant extends string = string, Text extends string
     parseTexts(options),
   ) as CheckOptions;
   const asked = property === undefined ? others : { ...others, properties: [property].flat() };
-  return toCheckResult(await checkOnThisThread(variant, asked as QuestionOptions, signal, from));
+  return toCheckResult(
+    await checkOnThisThread(variant, asked as CheckRequestOptions, signal, from),
+  );
 }
 
 const validateVariant = createOptionsValidator("check", { variant: nameOrDocumentSchema }, [
@@ -121,13 +128,13 @@ function rejectSettingsAsOptions(options: unknown): void {
 /** @throws UsageError like {@link check}. */
 export async function checkOnThisThread(
   variant: ModelConfig["variant"],
-  options: QuestionOptions,
+  options: CheckRequestOptions,
   signal?: CheckOptions["signal"],
   from?: CheckOptions["from"],
 ): Promise<Row> {
   const resolved = toVariant(variant);
   const checked = from === undefined ? resolved : buildRollout(toVariant(from), resolved);
-  const question = createQuestion(checked, options);
+  const question = createCheckRequest(checked, options);
   const execute = createLocalExecutor(
     { deadlineMs: computeDeadlineMs(options), signal },
     question.customProperties,

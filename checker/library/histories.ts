@@ -27,7 +27,7 @@ import {
 import { createLocalExecutor } from "#checker/model-check/check/executors/this-thread.ts";
 import { createOptionsValidator } from "#checker/model-check/options/options-validator.ts";
 import type { AnalysisOptions } from "#checker/analysis/incident/explain/analysis.ts";
-import { compareRemedies, explainIncident } from "#checker/analysis/incident/incident.ts";
+import { compareMitigations, explainIncident } from "#checker/analysis/incident/incident.ts";
 import { listTraces } from "#checker/analysis/incident/report/traces.ts";
 import { toScenarioFile } from "#traces/format/scenario-file.ts";
 import { isUnreadByInvariants } from "#checker/analysis/incident/invariants/unread-lines.ts";
@@ -114,7 +114,7 @@ export async function incident(
   const history = await readLogs(sources, { members: settings.members ?? [] });
   const limits = startLimits({ maxSeconds: settings.maxSeconds ?? defaultMaxSeconds });
   const explained = await explainIncident(history, settings, limits);
-  const result = await compareRemedies(
+  const result = await compareMitigations(
     explained,
     createLocalExecutor({ deadlineMs: limits.options.deadlineMs }),
   );

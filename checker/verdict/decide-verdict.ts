@@ -16,7 +16,7 @@ import {
   vacuityDescriptions,
   type Reason,
 } from "#checker/core/findings/reasons.ts";
-import { findPremise, isRefutedBy } from "#checker/core/properties/implications.ts";
+import { findPrerequisite, isRefutedBy } from "#checker/core/properties/implications.ts";
 import type { Property } from "#checker/core/properties/properties.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
@@ -24,7 +24,7 @@ import type { ResultCause } from "./result.ts";
 import { mustDecide, type TaskRole } from "./roles.ts";
 
 /** All that these rules know about a task. */
-export interface Demand {
+export interface TaskRequirements {
   readonly role: TaskRole;
   readonly properties: readonly string[];
   /** The properties of `--skip`. The task must not report them, even if it meets a violation. */
@@ -54,19 +54,21 @@ export type Decision = Readonly<
  * A panic counts in every task, even in one that searches for something else. But it is the right response to
  * some faults, such as a lost disk. So if the user has named properties without NoPanic, it is only mentioned.
  */
-export function decideAboutPanics<Task extends Demand>(tasks: readonly Task[]): readonly Task[] {
+export function decideAboutPanics<Task extends TaskRequirements>(
+  tasks: readonly Task[],
+): readonly Task[] {
   const asked = tasks.filter(({ role }) => role !== "shortcut");
   if (asked.some(({ properties }) => properties.includes("NoPanic"))) return tasks;
   return tasks.map(toleratePanics);
 }
 
-export const toleratePanics = <Task extends Demand>(task: Task): Task => ({
+export const toleratePanics = <Task extends TaskRequirements>(task: Task): Task => ({
   ...task,
   tolerates: [...(task.tolerates ?? []), "unrecordedPanic"],
 });
 
 /** Tests whether a conclusion becomes a result. It does unless it is skipped, or its suspicion is tolerated. */
-export function isReported(task: Demand, { finding, suspicion }: Conclusion): boolean {
+export function isReported(task: TaskRequirements, { finding, suspicion }: Conclusion): boolean {
   if (task.skipped.includes(finding.property.name)) return false;
   return suspicion === undefined || !task.tolerates?.includes(suspicion.kind);
 }
@@ -75,19 +77,22 @@ export function isReported(task: Demand, { finding, suspicion }: Conclusion): bo
  * Tests whether a property fails, or seems to, by the livelock that the user has left out with `--skip`. That is
  * so if a worst case is unbounded. A write that is lost under a leader that lasts has another cause.
  */
-export function failsBySkippedPremise(task: Demand, { finding, suspicion }: Conclusion): boolean {
+export function failsBySkippedPrerequisite(
+  task: TaskRequirements,
+  { finding, suspicion }: Conclusion,
+): boolean {
   const { property } = finding;
-  if (!hasSkippedPremise(task, property)) return false;
+  if (!hasSkippedPrerequisite(task, property)) return false;
   if (!isViolated(finding)) return suspicion !== undefined;
-  return isRefutedBy(property, { property: findPremise(property)!, trace: finding.trace });
+  return isRefutedBy(property, { property: findPrerequisite(property)!, trace: finding.trace });
 }
 
 /** Tests whether a task has a property although `--skip` names its premise. check/skip-reasons.ts says when it does. */
-export function hasSkippedPremise(
-  { skipped }: Pick<Demand, "skipped">,
+export function hasSkippedPrerequisite(
+  { skipped }: Pick<TaskRequirements, "skipped">,
   property: Property,
 ): boolean {
-  const premise = findPremise(property);
+  const premise = findPrerequisite(property);
   return premise !== undefined && skipped.includes(premise.name);
 }
 
@@ -115,7 +120,7 @@ export const afterSkippedLivelock: Decision = {
  * @param describe - Words the reason why a search was incomplete.
  */
 export function decideVerdict(
-  task: Demand,
+  task: TaskRequirements,
   { finding, run, suspicion, stopReason }: Conclusion,
   describe = describeReason,
 ): Decision {
@@ -154,7 +159,7 @@ export function decideVerdict(
 
 /** Decides about a search that has done what it could, without covering its scope. */
 function decideIncomplete(
-  task: Demand,
+  task: TaskRequirements,
   { property, reasons }: Undecided,
   run: MethodRun,
   describe: typeof describeReason,

@@ -17,7 +17,7 @@
 
 import { isAboutSafety, isError, isViolation, verdicts, type PropertyResult } from "./result.ts";
 
-export type Answer = "pass" | "fail" | "unknown";
+export type OverallVerdict = "pass" | "fail" | "unknown";
 
 /**
  * @param named - The properties that the user has asked for by name. Each must have been put to the test.
@@ -26,7 +26,7 @@ export type Answer = "pass" | "fail" | "unknown";
 export function decide<Result extends PropertyResult>(
   results: readonly Result[],
   named: readonly string[] = [],
-): { answer: Answer; objections: Result[] } {
+): { answer: OverallVerdict; objections: Result[] } {
   const standing = results.filter((result) => !isOutranked(result, results));
   const objections = standing.filter((result) => preventsPass(result, named));
   if (objections.some(isViolation)) return { answer: "fail", objections };
@@ -66,7 +66,7 @@ function preventsPass(result: PropertyResult, named: readonly string[]): boolean
 }
 
 /** Returns the answer to several questions. One FAIL outranks any UNKNOWN. */
-export function combineAnswers(answers: readonly Answer[]): Answer {
+export function combineVerdicts(answers: readonly OverallVerdict[]): OverallVerdict {
   if (answers.includes("fail")) return "fail";
   return answers.includes("unknown") ? "unknown" : "pass";
 }

@@ -18,7 +18,7 @@ interface ReplayedFailure {
 export const isConfirmed = ({ replays }: ReplayedFailure): boolean => replays.reproduced > 0;
 
 /** A failure that came back only now and then may well stay away ten times. */
-export const comesBackRarely = ({ replays }: ReplayedFailure): boolean =>
+export const isFlaky = ({ replays }: ReplayedFailure): boolean =>
   2 * replays.reproduced < replays.count;
 
 export const decideFailure = (failure: ReplayedFailure): "violated" | "unknown" =>
@@ -39,7 +39,7 @@ interface SearchSummary {
 /** Why a search that has found nothing has not shown enough either. */
 type Doubt = "notBegun" | "endedEarly" | "noWrite" | "idleRestarts" | "cutRecovery";
 
-export function findDoubt(search: SearchSummary): Doubt | null {
+export function findReasonForUnknown(search: SearchSummary): Doubt | null {
   const { failures, runs, earlyEnd, exercised } = search;
   if (failures.length > 0) return null;
   if (runs === 0) return "notBegun";
@@ -52,7 +52,7 @@ export function findDoubt(search: SearchSummary): Doubt | null {
 
 /** Returns the verdict on a search as a whole. Each of its failures has one of its own. */
 export const decideSearch = (search: SearchSummary): Verdict =>
-  findDoubt(search) === null ? "none found" : "unknown";
+  findReasonForUnknown(search) === null ? "none found" : "unknown";
 
 // A saved run
 
@@ -86,7 +86,7 @@ interface Detour {
 }
 
 /** A failure is gone only if the replay has reached the situation in which the library used to go wrong. */
-export function judgeAbsence(absence: Absence): ReplayOutcome {
+export function judgeNonReproduction(absence: Absence): ReplayOutcome {
   const { nearby, detour } = absence;
   if (nearby.length > 0) return nearby.some(isConfirmed) ? "failedNearby" : "suspectedNearby";
   if (absence.isExcused) return "excused";
@@ -94,7 +94,7 @@ export function judgeAbsence(absence: Absence): ReplayOutcome {
   if (absence.isCutShort) return "stopped";
   if (detour !== null && !mayBeTheFix(detour)) return "strayed";
   if (!absence.isChecked) return "notChecked";
-  return comesBackRarely(absence) ? "rare" : "gone";
+  return isFlaky(absence) ? "rare" : "gone";
 }
 
 const mayBeTheFix = ({ isReaction, isLastStep, isRestart, isSelective }: Detour): boolean =>

@@ -35,7 +35,7 @@ export type TaskRole = keyof typeof duties;
 
 export const mustDecide = (role: TaskRole): boolean => duties[role].mustDecide;
 
-export const countsForAnswer = (role: TaskRole, result: PropertyResult): boolean =>
+export const countsForVerdict = (role: TaskRole, result: PropertyResult): boolean =>
   duties[role].counts(result);
 
 /** Tests whether the results of a proof, or of another attempt, let a check pass without its fallbacks. */

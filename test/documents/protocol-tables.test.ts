@@ -4,13 +4,13 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 
 import {
-  answerSchema,
+  responseSchema,
   helloSchema,
   jobSchema,
   optionalOpDescriptions,
   protocolSchema,
   requiredOpDescriptions,
-  resetAnswerSchema,
+  resetResponseSchema,
   sentSchema,
 } from "#checker/real-code/protocol/schema.ts";
 
@@ -29,8 +29,8 @@ const tables = {
   "| Required `op` | What to do |": listOps(requiredOpDescriptions),
   "| Optional `op` | What to do |": listOps(optionalOpDescriptions),
   "| In the answer to `hello` | Meaning |": listFields(helloSchema),
-  "| In the answer to `reset` | Meaning |": listFields(resetAnswerSchema),
-  "| In a member's answer | Meaning |": listFields(answerSchema),
+  "| In the answer to `reset` | Meaning |": listFields(resetResponseSchema),
+  "| In a member's answer | Meaning |": listFields(responseSchema),
   "| In each of `sent` | Meaning |": listFields(sentSchema),
   "| In each of `jobs` | Meaning |": listFields(jobSchema),
 };

@@ -10,20 +10,20 @@
  * the explanation first.
  */
 
-import type { Answer } from "#checker/verdict/decide.ts";
+import type { OverallVerdict } from "#checker/verdict/decide.ts";
 import type { Executor } from "#checker/model-check/check/task.ts";
 import type { Limits } from "#checker/core/explore/limits.ts";
 import type { LogHistory } from "#checker/analysis/logs/history/history.ts";
 import { analyzeLogs, type AnalysisOptions } from "./explain/analysis.ts";
 import { matchOutage } from "./explain/match.ts";
-import { checkRemedies } from "./mitigations/check-mitigations.ts";
-import { listRemedies } from "./mitigations/list-mitigations.ts";
+import { checkMitigations } from "./mitigations/check-mitigations.ts";
+import { listMitigations } from "./mitigations/list-mitigations.ts";
 import type { IncidentReport } from "./schema.ts";
 import type { Incident } from "./types.ts";
 import { isCauseUnknown } from "./wording/circumstances.ts";
 import { describeAnalysis } from "./wording/explanation.ts";
 import { hasPreVoteEverywhere } from "./wording/fix.ts";
-import { describeRemedies } from "./wording/mitigations.ts";
+import { describeMitigations } from "./wording/mitigations.ts";
 
 /** @throws UsageError if the selected outage does not exist. */
 export async function explainIncident(
@@ -41,14 +41,14 @@ export async function explainIncident(
 }
 
 /** Adds the remedies to an incident. Without a match there are none, since the model may not fit. */
-export async function compareRemedies(incident: Incident, execute: Executor): Promise<Incident> {
+export async function compareMitigations(incident: Incident, execute: Executor): Promise<Incident> {
   const { report, analysis, match } = incident;
-  const applicable = match === null ? [] : listRemedies(analysis, match);
+  const applicable = match === null ? [] : listMitigations(analysis, match);
   if (applicable.length === 0) return incident;
 
   const { length } = report.outages[report.explained!]!;
-  const remedies = await checkRemedies(applicable, length?.isExact ? length.ms : null, execute);
-  const table = describeRemedies(remedies, {
+  const remedies = await checkMitigations(applicable, length?.isExact ? length.ms : null, execute);
+  const table = describeMitigations(remedies, {
     fixes: report.fixes,
     hasPreVote: hasPreVoteEverywhere(analysis.logs),
     isCauseUnknown: isCauseUnknown(analysis.outage!, analysis.logs),
@@ -62,7 +62,7 @@ export async function compareRemedies(incident: Incident, execute: Executor): Pr
  * includes how any outage ends, even that of one member, which may be all that is left of the cluster. A
  * script must not take a cluster that is still down for a success.
  */
-export function judgeIncident(report: IncidentReport): Answer {
+export function judgeIncident(report: IncidentReport): OverallVerdict {
   const { unexplained, gaps, outages, match, remedies } = report;
   if (remedies?.safety === "violated") return "fail";
   if (unexplained.length > 0 || gaps.length > 0) return "unknown";

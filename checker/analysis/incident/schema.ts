@@ -76,7 +76,7 @@ const remedyRow = strictObject({
   mean: orNull(text),
   p99: orNull(text),
 });
-export type RemedyRow = InferReadonly<typeof remedyRow>;
+export type MitigationRow = InferReadonly<typeof remedyRow>;
 
 const remedies = strictObject({
   /** The first row is the cluster as it was. */
@@ -93,7 +93,7 @@ const remedies = strictObject({
   checked: Type.Array(text),
   assumed: Type.Array(text),
 });
-export type RemedyTable = InferReadonly<typeof remedies>;
+export type MitigationTable = InferReadonly<typeof remedies>;
 
 export const incidentReportSchema = createDocumentSchema(
   "quorate-incident",

@@ -6,25 +6,25 @@ import type { Scenario } from "#model/cluster/scenarios/scenarios.ts";
 import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import type { Analysis } from "./explain/analysis.ts";
 import type { Match } from "./explain/match.ts";
-import type { IncidentReport, RemedyRow } from "./schema.ts";
+import type { IncidentReport, MitigationRow } from "./schema.ts";
 
 /** A report, and the results behind it. */
 export interface Incident {
   readonly report: IncidentReport;
   readonly analysis: Analysis;
   readonly match: Match | null;
-  readonly remedies: readonly CheckedRemedy[];
+  readonly remedies: readonly CheckedMitigation[];
 }
 
 /** A change that an operator could have made, as a model that starts where the outage began. */
-export interface Remedy {
-  readonly id: RemedyRow["id"];
+export interface Mitigation {
+  readonly id: MitigationRow["id"];
   readonly label: string;
   readonly variant: RaftVariant;
   readonly scenario: Scenario;
 }
 
-export interface CheckedRemedy extends Remedy {
+export interface CheckedMitigation extends Mitigation {
   readonly stableLeader: Result;
   /** These are checked only for some remedies. */
   readonly rounds: Result | undefined;

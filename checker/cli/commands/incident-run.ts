@@ -15,7 +15,7 @@ import { runInterruptibly } from "#checker/cli/interrupt.ts";
 import type { Limits } from "#checker/core/explore/limits.ts";
 import type { AnalysisOptions } from "#checker/analysis/incident/explain/analysis.ts";
 import {
-  compareRemedies,
+  compareMitigations,
   explainIncident,
   judgeIncident,
 } from "#checker/analysis/incident/incident.ts";
@@ -127,7 +127,7 @@ async function explainAndCompare(
     const incident = await runInterruptibly((signal) => {
       if (signal.aborted) interruption.abort();
       signal.addEventListener("abort", () => interruption.abort());
-      return compareRemedies(explained, pool.execute);
+      return compareMitigations(explained, pool.execute);
     });
     return { incident, writeError };
   } finally {

@@ -4,7 +4,7 @@ import { basename, join } from "node:path";
 
 import { compact, uniq } from "es-toolkit";
 
-import type { Answer } from "#checker/verdict/decide.ts";
+import type { OverallVerdict } from "#checker/verdict/decide.ts";
 import type { LogValidationReport } from "#traces/format/validation-report.ts";
 import type { LinearizabilityResult } from "#checker/analysis/jepsen/schema.ts";
 import {
@@ -59,7 +59,7 @@ export async function validateClientHistories(
   options: HistoryOptions,
   out: (text: string) => void,
   logs?: LogValidationReport,
-): Promise<Answer> {
+): Promise<OverallVerdict> {
   const run: HistoryRun = { files, logs, startMs: Date.now(), results: [], errors: [] };
   const isText = options.format === "text";
   const histories = files.filter((file) => !isSkippedFile(file));

@@ -4,7 +4,7 @@ import { formatValidationReport } from "#checker/cli/output/validation-report.ts
 import { isUnreadByInvariants } from "#checker/analysis/incident/invariants/unread-lines.ts";
 import { canBeValidated, validateLogs } from "#checker/analysis/incident/invariants/validate.ts";
 import type { ClassifiedFile } from "#checker/analysis/jepsen/client-files.ts";
-import { combineAnswers, type Answer } from "#checker/verdict/decide.ts";
+import { combineVerdicts, type OverallVerdict } from "#checker/verdict/decide.ts";
 import type { LogValidationReport } from "#traces/format/validation-report.ts";
 import { serializeQuorateDocument } from "#traces/format/write.ts";
 import type { LogHistory } from "#checker/analysis/logs/history/history.ts";
@@ -40,9 +40,9 @@ export async function validateMixedFiles(
   options: ValidateLogsCommandOptions,
   out: (text: string) => void,
   givenFlags: readonly string[],
-): Promise<Answer> {
+): Promise<OverallVerdict> {
   if (isRequestToReplay(files, givenFlags))
-    return combineAnswers(files.map(({ name }) => runReplayCommand(name, out)));
+    return combineVerdicts(files.map(({ name }) => runReplayCommand(name, out)));
 
   const sorted = await sortFiles(files, options);
   rejectUnsupportedFiles(sorted);
@@ -63,7 +63,7 @@ export async function validateMixedFiles(
   // As JSON, the report on the logs becomes a part of that on the histories.
   if (options.format === "text") out(`${formatValidationReport(shareable)}\n`);
   const ofHistories = await validateClientHistories(nonLogs, options, out, shareable);
-  return combineAnswers([answerByVerdict[report.verdict], ofHistories]);
+  return combineVerdicts([answerByVerdict[report.verdict], ofHistories]);
 }
 
 const flagsOfReplay = ["--quiet", "--max-seconds", "--max-memory"];

@@ -19,19 +19,19 @@ import { join } from "node:path";
 import { compact, dropWhile, sumBy, uniq, partition, zip } from "es-toolkit";
 
 import { isAboutSafety } from "#checker/verdict/result.ts";
-import { stateHeadline, stateRowAnswer } from "#checker/model-check/check/report/headline.ts";
+import { stateHeadline, formatRowHeadline } from "#checker/model-check/check/report/headline.ts";
 import { contrastRows } from "#checker/model-check/check/report/differences.ts";
 import { findShownTrace, findStuckRun } from "#checker/model-check/check/report/files.ts";
 import type { SavedFiles } from "#checker/model-check/check/report/saved-files.ts";
 import {
   countStates,
   describeScenarioBounds,
-  explainStar,
+  explainAssumptionMarker,
   introduceDefaultScenario,
   listDetails,
   listNotes,
   nameUnit,
-  recommendPlainCheck,
+  recommendDefaultCheck,
 } from "#checker/model-check/check/report/remarks.ts";
 import { listSearchLines } from "#checker/model-check/check/report/search-lines.ts";
 import {
@@ -41,7 +41,10 @@ import {
 } from "#checker/model-check/check/report/table.ts";
 import { isInTable, type Result, type Row } from "#checker/model-check/check/result.ts";
 import type { Task } from "#checker/model-check/check/task.ts";
-import { decideAnswer, findCulprit } from "#checker/model-check/check/primary-failure.ts";
+import {
+  decideOverallVerdict,
+  findPrimaryFailure,
+} from "#checker/model-check/check/primary-failure.ts";
 import { formatCounterexample } from "#traces/render/counterexample.ts";
 import { formatDuration, formatWithThousandsSeparators, wrapText } from "#traces/util/format.ts";
 import { quorateVersion } from "#traces/util/version.ts";
@@ -57,7 +60,7 @@ interface ScreenOptions {
   readonly verbose?: boolean | undefined;
 }
 
-export function formatCheckScreen(rows: readonly Row[], options: ScreenOptions): string {
+export function formatCheckOutput(rows: readonly Row[], options: ScreenOptions): string {
   const { saved, verbose } = options;
   const hints = compact(rows.map((row) => chooseHint(row, options.jobs))).slice(0, 1);
   return joinParagraphs([
@@ -89,12 +92,12 @@ function formatOneCheck(row: Row, verbose: boolean): (readonly string[])[] {
       (status || text).includes("*"),
     );
     const shown = [...listCells([row]), ...starredLines.flatMap(({ results }) => results)];
-    const remarks = formatSentences([...listNotes(row), explainStar(shown)]);
-    return [formatScenario([row]), formatSearchLines(row, findCulprit(row)), remarks];
+    const remarks = formatSentences([...listNotes(row), explainAssumptionMarker(shown)]);
+    return [formatScenario([row]), formatSearchLines(row, findPrimaryFailure(row)), remarks];
   }
 
   // A change that can livelock may still be better than its base. An unsafe one is of no use.
-  const culprit = findCulprit(row)!;
+  const culprit = findPrimaryFailure(row)!;
   const isSuspected = culprit.cause === "suspicion";
   const showsTable =
     !isSuspected &&
@@ -102,7 +105,7 @@ function formatOneCheck(row: Row, verbose: boolean): (readonly string[])[] {
     // A single cell would only repeat the first line.
     tabulate([row]).rows.flatMap(({ cells }) => cells).length > 1 &&
     (isInTable(culprit.search) || differsFromBaseInTable(row));
-  const footnote = explainStar(listCells([row]));
+  const footnote = explainAssumptionMarker(listCells([row]));
   const table = showsTable ? [formatScenario([row]), formatSentences([footnote])] : [];
   const lead = isSuspected ? ["The cluster seemed stuck after these events:"] : [];
   return [formatSentences(listNotes(row)), lead, formatCounterexample(trace, verbose), ...table];
@@ -123,14 +126,14 @@ function differsFromBaseInTable(row: Row): boolean {
 }
 
 function formatComparison(rows: readonly Row[], verbose: boolean): (readonly string[])[] {
-  const footnote = explainStar(listCells(rows));
+  const footnote = explainAssumptionMarker(listCells(rows));
   return [
     formatScenario(rows),
     formatSentences([
       introduceDefaultScenario(rows),
       ...contrastRows(rows, verbose),
       ...rows.flatMap(listNotes),
-      recommendPlainCheck(rows),
+      recommendDefaultCheck(rows),
       footnote,
     ]),
   ];
@@ -140,11 +143,11 @@ function formatComparison(rows: readonly Row[], verbose: boolean): (readonly str
 function formatSuites(rows: readonly Row[]): (readonly string[])[] {
   // Rows that were only compared with their bases have findings, and no verdicts.
   if (stateHeadline(rows).answer === undefined)
-    return rows.map((row) => wrapText(stateRowAnswer(row), "  ", "  "));
+    return rows.map((row) => wrapText(formatRowHeadline(row), "  ", "  "));
   return [
-    rows.flatMap((row) => formatVerdict(decideAnswer(row), stateRowAnswer(row), "  ")),
+    rows.flatMap((row) => formatVerdict(decideOverallVerdict(row), formatRowHeadline(row), "  ")),
     formatScenario(rows),
-    formatSentences([...rows.flatMap(listNotes), explainStar(listCells(rows))]),
+    formatSentences([...rows.flatMap(listNotes), explainAssumptionMarker(listCells(rows))]),
   ];
 }
 
@@ -228,7 +231,7 @@ function formatDetails(rows: readonly Row[]): string[][] {
       ...wrapText(title, "", ""),
       ...items.flatMap((text) => wrapText(text, "  ", "    ")),
     ]);
-  const footnote = explainStar(rows.flatMap(({ results }) => results));
+  const footnote = explainAssumptionMarker(rows.flatMap(({ results }) => results));
   return [...searches, formatSentences([footnote])];
 }
 
@@ -254,7 +257,7 @@ function countWork(rows: readonly Row[]): string {
 
 /** An undecided search may have saved the execution that it could not follow. */
 const hasTraceOfAnswer = (row: Row): boolean =>
-  findShownTrace(row) !== undefined || findCulprit(row)?.trace?.claim.kind === "walk";
+  findShownTrace(row) !== undefined || findPrimaryFailure(row)?.trace?.claim.kind === "walk";
 
 function formatPaths(rows: readonly Row[], saved: SavedFiles | undefined): string[] {
   if (saved === undefined) return [];

@@ -5,14 +5,14 @@ import { stripVTControlCharacters } from "node:util";
 import { sum } from "es-toolkit";
 
 import type { Plan } from "#checker/model-check/check/plan.ts";
-import type { Question } from "#checker/model-check/check/check-request.ts";
+import type { CheckRequest } from "#checker/model-check/check/check-request.ts";
 import type { Row } from "#checker/model-check/check/result.ts";
 import type { Task } from "#checker/model-check/check/task.ts";
 import type { ProgressReporter } from "#checker/core/explore/progress-reporter.ts";
 import { formatFinishedParts } from "./check-output.ts";
 
 export class CheckProgress {
-  readonly #pending: Map<Question, number>;
+  readonly #pending: Map<CheckRequest, number>;
   readonly #total: number;
   #finishedParts: readonly string[] = [];
 

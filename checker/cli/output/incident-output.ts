@@ -11,7 +11,11 @@ import { basename } from "node:path";
 
 import { compact } from "es-toolkit";
 
-import type { IncidentReport, RemedyTable, Statement } from "#checker/analysis/incident/schema.ts";
+import type {
+  IncidentReport,
+  MitigationTable,
+  Statement,
+} from "#checker/analysis/incident/schema.ts";
 import { upgradeGuideUrl } from "#checker/analysis/incident/wording/advice.ts";
 import {
   listAllSteps,
@@ -111,7 +115,7 @@ function formatStory({ story, files }: IncidentReport): Lines {
   return [terminalColors.bold("What happened") + source, ...lines];
 }
 
-function formatRemedies({ rows, chance }: RemedyTable): Lines {
+function formatRemedies({ rows, chance }: MitigationTable): Lines {
   const [meanTitle, p99Title] = ["mean outage", "99% within"];
   const table = formatTerminalTable({
     head: ["What would have helped", "worst case", meanTitle, p99Title],

@@ -9,9 +9,9 @@
  *     Report   traces-out/etcd-3.1.4/index.html
  */
 
-import type { Answer } from "#checker/verdict/decide.ts";
+import type { OverallVerdict } from "#checker/verdict/decide.ts";
 import { endSentence, wrapText } from "#traces/util/format.ts";
-import { highlightAnswer, terminalColors } from "./terminal.ts";
+import { highlightVerdict, terminalColors } from "./terminal.ts";
 
 /** The texts at the end of a screen, under their labels. Each text begins on a new line. */
 export type Sections = Readonly<Record<string, readonly string[]>>;
@@ -21,11 +21,11 @@ export const joinParagraphs = (paragraphs: readonly (readonly string[])[]): stri
   paragraphs.flatMap((each) => (each.length > 0 ? ["", ...each] : [])).slice(1);
 
 /** Puts PASS, FAIL or UNKNOWN before a text. Each line of the text begins a line of the screen. */
-export function formatVerdict(verdict: Answer, text: string, margin = ""): string[] {
+export function formatVerdict(verdict: OverallVerdict, text: string, margin = ""): string[] {
   const word = verdict.toUpperCase();
   const indent = " ".repeat(`${margin}${word}  `.length);
   const lines = text.split("\n").flatMap((line) => wrapText(line, indent, indent));
-  return labelFirstLine(lines, margin + word, margin + highlightAnswer[verdict](word));
+  return labelFirstLine(lines, margin + word, margin + highlightVerdict[verdict](word));
 }
 
 const sectionIndent = " ".repeat("Checked  ".length);

@@ -8,7 +8,7 @@ import { formatPath, formatSections, formatVerdict, joinParagraphs } from "./lay
 import { formatRun } from "./test-output.ts";
 
 /** @param runs - The failing run of each result that has one. */
-export function formatReplayScreen(
+export function formatRunReplayOutput(
   { answer, results }: ReplayReport,
   runs: readonly (SavedRun | undefined)[],
 ): string[] {

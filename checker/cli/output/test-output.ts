@@ -28,7 +28,7 @@ interface TestScreenOptions {
 }
 
 /** @param runs - The run of each of the report's failures. */
-export function formatTestScreen(
+export function formatTestOutput(
   report: TestReport,
   runs: readonly SavedRun[],
   { command, page, isVerbose }: TestScreenOptions,

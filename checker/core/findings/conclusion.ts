@@ -3,7 +3,7 @@
 import { compact, uniqBy } from "es-toolkit";
 
 import { mergeStopReasons, type StopReason } from "#checker/core/explore/limits.ts";
-import { withPremises } from "#checker/core/properties/implications.ts";
+import { withPrerequisites } from "#checker/core/properties/implications.ts";
 import type { Property } from "#checker/core/properties/properties.ts";
 import { findBest, resolveFinding } from "./best-finding.ts";
 import { isSuspected, isViolated, leaveUndecided, listReasons, type Finding } from "./finding.ts";
@@ -48,6 +48,6 @@ function listInvariantsAtRisk(runs: readonly MethodRun[]): Property[] {
 }
 
 function findSuspicion(property: Property, runs: readonly MethodRun[]): Reason | undefined {
-  const findings = compact(withPremises([property]).map((each) => findBest(each, runs)));
+  const findings = compact(withPrerequisites([property]).map((each) => findBest(each, runs)));
   return findings.flatMap(listReasons).find(isSuspicion);
 }

@@ -23,7 +23,7 @@ export type LogInTerm = Pick<ObservableMemberState, "id" | "term" | "log">;
 /** A member's log, of which the entries up to `commit` were committed. */
 export type CommittedLog = Pick<ObservableMemberState, "id" | "term" | "log" | "commit">;
 
-export const isSameReign = (a: LogInTerm, b: LogInTerm): boolean =>
+export const isSameLeadership = (a: LogInTerm, b: LogInTerm): boolean =>
   a.id === b.id && a.term === b.term;
 
 const nameBoth = (a: LogInTerm, b: LogInTerm): Phrase =>
@@ -56,7 +56,9 @@ export function describeChangeByLeader(
   earlier: LogInTerm,
   later: LogInTerm,
 ): InvariantFailure | null {
-  const lost = isSameReign(earlier, later) ? describeLostEntries(earlier.log, later.log) : null;
+  const lost = isSameLeadership(earlier, later)
+    ? describeLostEntries(earlier.log, later.log)
+    : null;
   if (lost === null) return null;
   const { id: member, term, log } = earlier;
   return {

@@ -39,12 +39,12 @@ const findImplication = (property: Property): Implication | undefined =>
   implications.find(({ concerns }) => concerns(property));
 
 /** Returns the property that must hold for this one to hold, if there is one. */
-export const findPremise = (property: Property): Property | undefined =>
+export const findPrerequisite = (property: Property): Property | undefined =>
   findImplication(property)?.premise;
 
 /** Adds the properties that these presuppose. */
-export const withPremises = (properties: readonly Property[]): readonly Property[] =>
-  uniq([...properties, ...properties.flatMap((property) => findPremise(property) ?? [])]);
+export const withPrerequisites = (properties: readonly Property[]): readonly Property[] =>
+  uniq([...properties, ...properties.flatMap((property) => findPrerequisite(property) ?? [])]);
 
 /** Tests whether a counterexample to another property, its premise, refutes this one too. */
 export function isRefutedBy(

@@ -21,7 +21,7 @@ import {
 } from "#checker/model-check/options/ineffective-options.ts";
 import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import type { Trace } from "#traces/format/documents.ts";
-import { findCulprit } from "./primary-failure.ts";
+import { findPrimaryFailure } from "./primary-failure.ts";
 import { policies } from "./policy.ts";
 import type { BaseFailure, Result, Row } from "./result.ts";
 import type { Executor, Task } from "./task.ts";
@@ -31,7 +31,7 @@ const maxStates = 50_000;
 
 /** Says how the base violates the property of a row's counterexample, or returns null if that was not shown. */
 export async function findBaseFailure(row: Row, execute: Executor): Promise<BaseFailure | null> {
-  const culprit = findCulprit(row);
+  const culprit = findPrimaryFailure(row);
   if (culprit?.trace === undefined || !isViolation(culprit)) return null;
   const { variant } = row.question;
   // A mixture has no base, but the check of a rollout includes that of its new variant alone.

@@ -19,7 +19,7 @@ import { toPlainLine } from "#traces/util/escape.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 
 /** What to check, and in which model. A scenario, a fault or a delay limits the check to one scenario. */
-export interface QuestionOptions extends Omit<ModelOptions, "noReduction">, SearchLimitOptions {
+export interface CheckRequestOptions extends Omit<ModelOptions, "noReduction">, SearchLimitOptions {
   /**
    * The only properties to check: built-in names, the groups "safety" and "liveness", custom
    * properties, or the paths of files that export some. Each must be decided.
@@ -44,7 +44,7 @@ export interface QuestionOptions extends Omit<ModelOptions, "noReduction">, Sear
   readonly maxEntries?: number;
 }
 
-export const checkOptionSchemas: Record<keyof QuestionOptions, object> = {
+export const checkOptionSchemas: Record<keyof CheckRequestOptions, object> = {
   ...omit(modelOptionSchemas, ["noReduction"]),
   ...searchLimitOptionSchemas,
   properties: Type.Array(Type.Unknown(), {
@@ -97,7 +97,7 @@ export const validateCheckOptions = createOptionsValidator(
  *
  * @throws UsageError if a value is invalid, or is given twice.
  */
-export function liftSettings({ set = [], ...others }: QuestionOptions): QuestionOptions {
+export function liftSettings({ set = [], ...others }: CheckRequestOptions): CheckRequestOptions {
   const options: Record<string, unknown> = { ...others };
   const remaining: string[] = [];
   for (const item of set) {
@@ -114,7 +114,7 @@ export function liftSettings({ set = [], ...others }: QuestionOptions): Question
 
 /** Returns texts such as "members=5", for a row's label or a first line. Each is followed by its remark, if any. */
 export function describeOptions(
-  options: QuestionOptions,
+  options: CheckRequestOptions,
   remarks: Record<string, string> = {},
 ): string[] {
   const withRemark = (item: string) => item + (remarks[camelCase(item.split("=")[0]!)] ?? "");

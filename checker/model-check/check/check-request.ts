@@ -30,12 +30,12 @@ import {
   describeOptions,
   liftSettings,
   validateCheckOptions,
-  type QuestionOptions,
+  type CheckRequestOptions,
 } from "./check-options.ts";
 
-export interface Question {
+export interface CheckRequest {
   readonly variant: RaftVariant;
-  readonly options: Omit<QuestionOptions, "properties" | "maxRounds">;
+  readonly options: Omit<CheckRequestOptions, "properties" | "maxRounds">;
   /** The properties and groups that the user has named. If there are none, the usual ones are checked. */
   readonly named: readonly string[];
   /** Those of them that the user has written. */
@@ -49,11 +49,14 @@ export interface Question {
 }
 
 /** Tests whether a question is about one scenario. Any other gets the whole suite. */
-export const isAboutOneScenario = ({ options }: Question): boolean =>
+export const isAboutOneScenario = ({ options }: CheckRequest): boolean =>
   scenarioOptionNames.some((name) => options[name] !== undefined);
 
 /** @throws UsageError if an option is invalid, or a file with properties cannot be loaded. */
-export function createQuestion(given: RaftVariant, givenOptions: QuestionOptions = {}): Question {
+export function createCheckRequest(
+  given: RaftVariant,
+  givenOptions: CheckRequestOptions = {},
+): CheckRequest {
   const {
     properties = [],
     maxRounds,
@@ -79,7 +82,10 @@ export function createQuestion(given: RaftVariant, givenOptions: QuestionOptions
 }
 
 /** Returns the same question with other options for its model. */
-export const withOptions = (question: Question, options: Question["options"]): Question => ({
+export const withOptions = (
+  question: CheckRequest,
+  options: CheckRequest["options"],
+): CheckRequest => ({
   ...question,
   options,
   changes: listChanges(options, options),
@@ -92,16 +98,16 @@ export const withOptions = (question: Question, options: Question["options"]): Q
  * @param varied - The options that set the rows of a variant apart, such as [{ members: 3 }, { members: 5 }].
  * @throws UsageError if an option is invalid, or two rows would have the same label.
  */
-export function listQuestions(
+export function listCheckRequests(
   variants: readonly RaftVariant[],
-  shared: QuestionOptions,
-  varied: readonly QuestionOptions[] = [{}],
-): Question[] {
+  shared: CheckRequestOptions,
+  varied: readonly CheckRequestOptions[] = [{}],
+): CheckRequest[] {
   const rows = variants.flatMap((variant) =>
     varied.map((own) => ({
       variant,
       own,
-      question: createQuestion(variant, { ...shared, ...own }),
+      question: createCheckRequest(variant, { ...shared, ...own }),
     })),
   );
   // What all rows have in common is said once, and the rest in their labels.
@@ -121,7 +127,7 @@ export function listQuestions(
   return questions;
 }
 
-function listChanges(options: QuestionOptions, given: QuestionOptions): string[] {
+function listChanges(options: CheckRequestOptions, given: CheckRequestOptions): string[] {
   const ofModel = pick(given, [...clusterOptionNames, ...scenarioOptionNames]);
   const { tickMs, pauseTicks } = resolveTimedScenario(options);
   const changes = describeOptions(omit(ofModel, ["scenario", ...timerOptionNames]), {
@@ -135,7 +141,7 @@ function listChanges(options: QuestionOptions, given: QuestionOptions): string[]
 }
 
 /** Returns " (2 ticks)" for 200ms, " (rounded up to 2 ticks of 100ms)" for 150ms, and "" for no duration. */
-function describeRounding(duration: QuestionOptions["delay"], tickMs: number): string {
+function describeRounding(duration: CheckRequestOptions["delay"], tickMs: number): string {
   if (!isString(duration) || duration === "sync" || duration === "async") return "";
   const ticks = roundUpToTicks(duration, tickMs);
   const count = formatCountWithNoun(ticks, "tick");
@@ -144,7 +150,7 @@ function describeRounding(duration: QuestionOptions["delay"], tickMs: number): s
 }
 
 /** States both timers if the user has given either, because a reader may expect another value of the other. */
-function describeTimers(options: QuestionOptions): string[] {
+function describeTimers(options: CheckRequestOptions): string[] {
   if (timerOptionNames.every((name) => options[name] === undefined)) return [];
   const scenario = resolveScenario(options.scenario ?? "rejoin");
   const { tickMs, electionTick } = resolveTimedScenario(options);

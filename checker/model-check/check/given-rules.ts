@@ -22,7 +22,7 @@ import { findRuleOfSuffix } from "#checker/model-check/options/suffixes.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import type { Question } from "./check-request.ts";
+import type { CheckRequest } from "./check-request.ts";
 import { randomFaults, type Search } from "./suite/searches.ts";
 import type { Task } from "./task.ts";
 
@@ -36,7 +36,7 @@ interface WrittenRule {
 const probeSample = randomFaults({ steps: 30_000, stream: 6 });
 
 /** @throws UsageError if a module declares a rule that its step never lets `base` apply. */
-export function rejectBypassedRules(question: Question): void {
+export function rejectBypassedRules(question: CheckRequest): void {
   const { rollout } = question.variant;
   for (const variant of rollout ? [rollout.to, rollout.from] : [question.variant]) {
     if (listRulesOfStep(variant).length === 0) continue;
@@ -53,7 +53,7 @@ export function rejectBypassedRules(question: Question): void {
 }
 
 /** @throws UsageError if a suffix is about a feature that its variant has declared unsupported. */
-export function rejectUnsupportedSuffixes({ variant }: Question): void {
+export function rejectUnsupportedSuffixes({ variant }: CheckRequest): void {
   for (const each of variant.rollout ? [variant.rollout.to, variant.rollout.from] : [variant]) {
     for (const { text, rule } of listSuffixes(each)) {
       const occasion = findUnsupportedOccasion(rule, each.rules);

@@ -27,7 +27,7 @@ import { rejectBypassedRules, rejectUnsupportedSuffixes } from "./given-rules.ts
 import { joinTasks } from "./join-tasks.ts";
 import { adoptSearch, adoptTask, askAboutNew, rejectInRollout } from "./rollout/plan-rollout.ts";
 import { policies, type Policy } from "./policy.ts";
-import { isAboutOneScenario, type Question } from "./check-request.ts";
+import { isAboutOneScenario, type CheckRequest } from "./check-request.ts";
 import type { Result } from "./result.ts";
 import { hasLargeCluster } from "./suite/faults/fault.ts";
 import { buildAskedSetup, type Search } from "./suite/searches.ts";
@@ -43,7 +43,7 @@ import type { Task } from "./task.ts";
 import { rejectUnusedOptions } from "./unused-options.ts";
 
 export interface Plan {
-  readonly question: Question;
+  readonly question: CheckRequest;
   /** In the order in which their results count. */
   readonly tasks: readonly Task[];
   /** Says what was left out, and why. */
@@ -56,7 +56,7 @@ export interface Plan {
 type Part = Pick<Plan, "tasks" | "omitted">;
 
 /** @throws UsageError if an option cannot take effect, or an asked property cannot be checked. */
-export function planCheck(question: Question): Plan {
+export function planCheck(question: CheckRequest): Plan {
   // A plan may have only random searches, whose models nothing validates. So refuse a variant that etcd refuses here.
   rejectBorrowedRules(buildModel(question.variant, {}), false);
   if (question.variant.rollout !== undefined) rejectInRollout(question);
@@ -79,7 +79,7 @@ export function planCheck(question: Question): Plan {
 }
 
 /** Asks the same question about a rollout's new variant (see plan-rollout.ts). */
-function planNewAlone(question: Question): Part {
+function planNewAlone(question: CheckRequest): Part {
   if (question.variant.rollout === undefined) return join([]);
   const alone = askAboutNew(question);
   const asked = planAsked(withoutSafety(alone));
@@ -93,14 +93,14 @@ function planNewAlone(question: Question): Part {
 }
 
 /** To name safety would require its proof, which no mixture has. So only the suite's searches test it. */
-function withoutSafety(question: Question): Question {
+function withoutSafety(question: CheckRequest): CheckRequest {
   const others = lookUp(question.named, question).filter(({ kind }) => kind !== "safety");
   return { ...question, named: others.map(nameOf) };
 }
 
 // What the user has asked for
 
-function planAsked(question: Question): Part {
+function planAsked(question: CheckRequest): Part {
   const asked = lookUp(listAskedProperties(question), question);
   rejectUnsupportedProperty(asked, question);
   const parts = selectDeciders(question).flatMap(
@@ -122,14 +122,14 @@ function planAsked(question: Question): Part {
   return { tasks: tasks.map((task) => withOwnInvariants(withUserLimits(task, question))), omitted };
 }
 
-function rejectUnsupportedProperty(asked: readonly Property[], { variant }: Question): void {
+function rejectUnsupportedProperty(asked: readonly Property[], { variant }: CheckRequest): void {
   const ofReads = asked.find(({ kind }) => kind === "reads");
   const lack = describeLack(variant, "reads");
   if (ofReads !== undefined && lack !== null)
     throw new UsageError(`${ofReads.name} cannot be checked, because ${lack}.`);
 }
 
-function listAskedProperties(question: Question): readonly string[] {
+function listAskedProperties(question: CheckRequest): readonly string[] {
   if (question.named.length > 0 || !isAboutOneScenario(question)) return question.named;
 
   // A scenario's own list does not switch off the check of its reads, or a module's invariants.
@@ -139,7 +139,7 @@ function listAskedProperties(question: Question): readonly string[] {
 }
 
 /** Replaces a task's size by the user's limits. The suite never gets those: they could turn FAIL into PASS. */
-function withUserLimits({ maxStates, ...unsized }: Task, { options }: Question): Task {
+function withUserLimits({ maxStates, ...unsized }: Task, { options }: CheckRequest): Task {
   const task = { ...unsized, ...pick(options, ["maxStates"]) };
   // The user's time limit covers the whole command, and the executor enforces it.
   return options.maxSeconds === undefined ? { ...task, maxSeconds: defaultMaxSeconds } : task;
@@ -156,7 +156,7 @@ export function withOwnInvariants(task: Task): Task {
 
 // The suite
 
-function planTable(lines: readonly SuiteLine[], question: Question, asked: Part): Part {
+function planTable(lines: readonly SuiteLine[], question: CheckRequest, asked: Part): Part {
   const named = lookUp(question.named, question);
   const parts = lines.flatMap(([listSearches, names, policy]) => {
     const listed = lookUp(names, question);
@@ -178,7 +178,7 @@ function planTable(lines: readonly SuiteLine[], question: Question, asked: Part)
  * Puts a proof before its first fallback, if `--property` has left it out. LinearizableReads alone would
  * otherwise run nine samples that the proof of safety subsumes in a plain check.
  */
-function withSparingProofs(tasks: readonly Task[], question: Question): Task[] {
+function withSparingProofs(tasks: readonly Task[], question: CheckRequest): Task[] {
   const planned: Task[] = [];
   for (const task of tasks) {
     const id = task.unlessProved;
@@ -208,7 +208,7 @@ function covers({ tasks, omitted }: Part, search: Search, { name }: Property): b
  * A quick check turns to the short lag sooner, even if a step across the long one has defeated the renumbering.
  * Code that only the long lag runs then counts as not searched. A large cluster needs the proof with either lag.
  */
-function hurry(tasks: readonly Task[], question: Question): readonly Task[] {
+function hurry(tasks: readonly Task[], question: CheckRequest): readonly Task[] {
   if (!question.options.quick || hasLargeCluster(question)) return tasks;
   const ofScenarios = tasks.filter(({ scope }) => getScopeTraits(scope).keepsToScenario);
   const hasFallback = (task: Task) =>
@@ -249,7 +249,7 @@ function planSearch(
   search: Search,
   wanted: readonly Property[],
   policy: Policy,
-  question: Question,
+  question: CheckRequest,
 ): Part {
   // `--skip` may name an invariant that only a rollout's new variant has.
   const owner = question.variant.rollout ? askAboutNew(question) : question;
@@ -292,7 +292,7 @@ const join = (parts: readonly Part[]): Part => ({
   omitted: parts.flatMap(({ omitted }) => omitted),
 });
 
-function lookUp(names: readonly string[], { variant, customProperties }: Question): Property[] {
+function lookUp(names: readonly string[], { variant, customProperties }: CheckRequest): Property[] {
   const properties = names.flatMap((name): readonly Property[] =>
     name === own
       ? [

@@ -1,6 +1,6 @@
 /** Says how much depends on a task, and when it stops. The suite gives each task its policy. */
 
-import { hasSkippedPremise, type Demand } from "#checker/verdict/decide-verdict.ts";
+import { hasSkippedPrerequisite, type TaskRequirements } from "#checker/verdict/decide-verdict.ts";
 import { isAboutSafety, isError, isViolation } from "#checker/verdict/result.ts";
 import type { TaskRole } from "#checker/verdict/roles.ts";
 import { isViolated, type Finding } from "#checker/core/findings/finding.ts";
@@ -41,14 +41,14 @@ export const isEndedBy = (policy: Policy, result: Result): boolean =>
 
 /** Tests whether a finding of one of its own methods does. */
 export function isEndedByFinding(
-  task: Policy & Pick<Demand, "skipped">,
+  task: Policy & Pick<TaskRequirements, "skipped">,
   asked: readonly Property[],
   finding: Finding,
 ): boolean {
   const { name, kind } = finding.property;
   if (!isViolated(finding) || task.skipped.includes(name) || !endsAtViolationOf(name, task))
     return false;
-  if (hasSkippedPremise(task, finding.property)) return false;
+  if (hasSkippedPrerequisite(task, finding.property)) return false;
   // The core also asks whether a leader lasts. That matters only if it refutes what the task asks.
   return (
     kind !== "progress" ||

@@ -1,10 +1,10 @@
 /** Applies the rules of ../answer to the rows of a check, and picks the results that explain their answers. */
 
 import {
-  combineAnswers,
+  combineVerdicts,
   decide,
   findPrevailingError,
-  type Answer,
+  type OverallVerdict,
 } from "#checker/verdict/decide.ts";
 import { isError, verdicts } from "#checker/verdict/result.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
@@ -13,8 +13,8 @@ import { sortResults, type Result, type Row } from "./result.ts";
 const decideRow = ({ question, results }: Row) => decide(results, question.named);
 
 /** Returns the answer to one question, or the worst answer to several. */
-export const decideAnswer = (...rows: readonly Row[]): Answer =>
-  combineAnswers(rows.map((row) => decideRow(row).answer));
+export const decideOverallVerdict = (...rows: readonly Row[]): OverallVerdict =>
+  combineVerdicts(rows.map((row) => decideRow(row).answer));
 
 /** Returns the error that the user gets in place of an answer, as when a module has thrown. */
 export function findFatalError(...rows: readonly Row[]): UsageError | undefined {
@@ -26,10 +26,10 @@ export const listErrors = (rows: readonly Row[]): string[] =>
   rows.flatMap(({ results }) => results.filter(isError).map(({ reason }) => reason!));
 
 /** Returns the result that best explains why a check does not pass, or undefined if it does. */
-export const findCulprit = (row: Row): Result | undefined => listCulprits(row)[0];
+export const findPrimaryFailure = (row: Row): Result | undefined => listPrimaryFailures(row)[0];
 
 /** Returns a result for each property that keeps a check from passing, the most important first. */
-export const listCulprits = (row: Row): Result[] =>
+export const listPrimaryFailures = (row: Row): Result[] =>
   sortResults(selectForEachProperty(decideRow(row).objections));
 
 /** Returns the result that stands for each property. One violation or doubt outweighs any "holds". */

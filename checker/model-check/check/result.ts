@@ -21,7 +21,7 @@ import { findInvariant, rankBySeverity } from "#checker/core/properties/properti
 import type { Comparison } from "#checker/model-check/methods/comparison/figures.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import type { Bounds } from "./bounds.ts";
-import type { Question } from "./check-request.ts";
+import type { CheckRequest } from "./check-request.ts";
 
 export type Result = Subject & Decision & Partial<Provenance> & ResultEvidence;
 
@@ -111,7 +111,7 @@ export const isInTable = ({ kind, aside }: SearchName): boolean =>
 
 /** A question and its results, which are one row of a comparison. */
 export interface Row {
-  readonly question: Question;
+  readonly question: CheckRequest;
   readonly results: readonly Result[];
   /**
    * The results that never affect the verdict. Most show whether a change is better than its base. The others

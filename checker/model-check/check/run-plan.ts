@@ -11,10 +11,10 @@
 import { intersection, noop, partition, zip } from "es-toolkit";
 
 import { afterEnd } from "#checker/verdict/decide-verdict.ts";
-import { countsForAnswer, subsumesFallbacks } from "#checker/verdict/roles.ts";
+import { countsForVerdict, subsumesFallbacks } from "#checker/verdict/roles.ts";
 import { baseComparison } from "#checker/core/properties/properties.ts";
 import { findBaseFailure } from "./blame-base.ts";
-import { decideAnswer } from "./primary-failure.ts";
+import { decideOverallVerdict } from "./primary-failure.ts";
 import { afterThrow, rethrowCrash } from "./failures.ts";
 import type { Plan } from "./plan.ts";
 import { isEndedBy } from "./policy.ts";
@@ -47,7 +47,7 @@ export async function runChecks(
     ...results,
     ...besideBase.filter(({ property }) => property !== baseComparison.name),
   ]);
-  if (decideAnswer(...rows) !== "fail") rethrowCrash(needed);
+  if (decideOverallVerdict(...rows) !== "fail") rethrowCrash(needed);
   return await Promise.all(
     rows.map(async (row, i) => {
       // A plan without coverage, as for `replay --on`, asks only about one execution of one variant.
@@ -73,7 +73,7 @@ async function collect(
   for (const [i, { task, cancellation, answer }] of started.entries()) {
     if (task.role === "shortcut") continue;
     const results = cancellation.signal.aborted ? reportCancelled(task) : await answer;
-    const [counted, shown] = partition(results, (result) => countsForAnswer(task.role, result));
+    const [counted, shown] = partition(results, (result) => countsForVerdict(task.role, result));
     row = {
       ...row,
       results: [...row.results, ...counted],

@@ -11,9 +11,9 @@ import { omit } from "es-toolkit";
 import { minStableElectionTick } from "#checker/model-check/methods/recovery/livelocks.ts";
 import { isJsonFile } from "#checker/core/user-files.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import { decideAnswer, findCulprit } from "./primary-failure.ts";
+import { decideOverallVerdict, findPrimaryFailure } from "./primary-failure.ts";
 import { planCheck, type Plan } from "./plan.ts";
-import { withOptions, type Question } from "./check-request.ts";
+import { withOptions, type CheckRequest } from "./check-request.ts";
 import type { Row } from "./result.ts";
 import { runCheck } from "./run-plan.ts";
 import { buildAskedSetup } from "./suite/searches.ts";
@@ -25,7 +25,7 @@ export async function retryWithShortestTimeout(row: Row, execute: Executor): Pro
   if (plan === null) return row;
 
   const retry = await runCheck(plan, execute);
-  if (decideAnswer(retry) === "fail") return retry;
+  if (decideOverallVerdict(retry) === "fail") return retry;
 
   const held = row.results
     .filter(({ verdict }) => verdict === "unknown")
@@ -46,7 +46,7 @@ function isTooLarge(row: Row): boolean {
   // The rows of a comparison must keep the same settings.
   if (!isUsersOwn || row.question.isCompared) return false;
 
-  const culprit = findCulprit(row);
+  const culprit = findPrimaryFailure(row);
   if (culprit?.verdict !== "unknown" || culprit.cause === "suspicion") return false;
   return (
     culprit.hasReachedSize === true ||
@@ -57,7 +57,7 @@ function isTooLarge(row: Row): boolean {
 }
 
 /** Returns null if the timeout cannot be shortened. */
-function planRetry(question: Question): Plan | null {
+function planRetry(question: CheckRequest): Plan | null {
   const { scenario, searchConfig } = buildAskedSetup(question);
   const { delay, skew } = searchConfig.network;
   // Timers that may expire at any time have no length. Members with their own would lose their proportions.

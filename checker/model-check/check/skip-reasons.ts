@@ -1,6 +1,6 @@
 /** Finds what keeps a property from being checked in a search. ../answer says what that means for it. */
 
-import { withPremises } from "#checker/core/properties/implications.ts";
+import { withPrerequisites } from "#checker/core/properties/implications.ts";
 import { eventuallyStableLeader } from "#checker/core/properties/progress-properties.ts";
 import { isWorstCase, submitsWrite, type Property } from "#checker/core/properties/properties.ts";
 import { getScopeTraits } from "#checker/model-check/methods/scopes.ts";
@@ -22,7 +22,7 @@ export function findSkipReason(
 ): SkipReason | undefined {
   const { scope, setup, skipReason } = search;
   // A property that presupposes a skipped one would fail for the same reason.
-  const required = outlastsPremise(search, property) ? [property] : withPremises([property]);
+  const required = outlastsPremise(search, property) ? [property] : withPrerequisites([property]);
   if (required.some(({ name }) => skipped.some((each) => matchesName(each, name))))
     return { kind: "skipped", reason: "--skip leaves it out" };
   if (skipReason !== undefined) return skipReason;
@@ -66,7 +66,7 @@ function explainTolerableLivelock(
   property: Property,
 ): string | null {
   if (rollout === undefined || isRollingRestart(scenario)) return null;
-  if (!withPremises([property]).includes(eventuallyStableLeader)) return null;
+  if (!withPrerequisites([property]).includes(eventuallyStableLeader)) return null;
   const lacking = [rollout.from, rollout.to].find(({ rules }) => !rules.preVote);
   if (lacking === undefined) return null;
   // A module may well have pre-votes in its own code.

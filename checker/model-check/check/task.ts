@@ -5,7 +5,7 @@
  * path. It names a module by its hash and a property by its name, and whoever runs it must have both.
  */
 
-import type { Decision, Demand } from "#checker/verdict/decide-verdict.ts";
+import type { Decision, TaskRequirements } from "#checker/verdict/decide-verdict.ts";
 import { isError, isViolation } from "#checker/verdict/result.ts";
 import type { ProgressOptions } from "#checker/core/exhaustive/progress/checkpoints.ts";
 import type { AgainstBaseScope, AnyScope } from "#checker/model-check/methods/scopes.ts";
@@ -13,7 +13,7 @@ import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { Policy } from "./policy.ts";
 import type { Provenance, Result, SearchName } from "./result.ts";
 
-export interface Task extends Demand, Policy {
+export interface Task extends TaskRequirements, Policy {
   readonly search: SearchName;
   /** The executions to examine, and the model that they are executions of. */
   readonly scope: AnyScope | AgainstBaseScope;

@@ -27,7 +27,7 @@ import { listBounds } from "./list-bounds.ts";
 import {
   afterSkippedLivelock,
   decideVerdict,
-  failsBySkippedPremise,
+  failsBySkippedPrerequisite,
   isReported,
   type Decision,
 } from "#checker/verdict/decide-verdict.ts";
@@ -51,7 +51,7 @@ export function toResults(
     .map((conclusion): Result => {
       const subject = { search: task.search, property: conclusion.finding.property.name };
       const evidence = collectEvidence(conclusion, task.setup, runs);
-      if (failsBySkippedPremise(task, conclusion)) {
+      if (failsBySkippedPrerequisite(task, conclusion)) {
         const effort = pickDefined(evidence, ["method", "basis", "states"]);
         return { ...subject, ...afterSkippedLivelock, ...effort, bounds };
       }

@@ -7,7 +7,7 @@
 
 import { isAboutSafety } from "#checker/verdict/result.ts";
 import { mustDecide } from "#checker/verdict/roles.ts";
-import { withPremises } from "#checker/core/properties/implications.ts";
+import { withPrerequisites } from "#checker/core/properties/implications.ts";
 import { getScopeTraits } from "#checker/model-check/methods/scopes.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { findMissingOccasion } from "#checker/model-check/options/idle-rules.ts";
@@ -16,7 +16,7 @@ import { formatOptionName, timerOptionNames } from "#checker/model-check/options
 import { findFieldOfItem, findMemberWithTimeout } from "#checker/model-check/options/set-option.ts";
 import { dependsOnTimeout } from "#checker/model-check/options/timers.ts";
 import { mayBoundNewEntries } from "./methods.ts";
-import { isAboutOneScenario, type Question } from "./check-request.ts";
+import { isAboutOneScenario, type CheckRequest } from "./check-request.ts";
 import type { Result } from "./result.ts";
 import { buildAskedSetup } from "./suite/searches.ts";
 import type { Task } from "./task.ts";
@@ -29,7 +29,10 @@ interface Planned {
 }
 
 /** @throws UsageError if an option or a named property has no effect on these tasks. */
-export function rejectUnusedOptions(question: Question, { tasks, asked, omitted }: Planned): void {
+export function rejectUnusedOptions(
+  question: CheckRequest,
+  { tasks, asked, omitted }: Planned,
+): void {
   const { variant, options, named, label, customProperties } = question;
   // A rollout's tasks include the plain check of its new variant, which may have more invariants.
   const lookUp = (names: readonly string[]) =>
@@ -75,7 +78,7 @@ export function rejectUnusedOptions(question: Question, { tasks, asked, omitted 
       `${formatOptionName("maxStates")} has no effect: the suite's searches have sizes of their own; raise them with --effort, or name a --scenario or a --property.`,
     );
 
-  const leftOut = withPremises(lookUp(omitted.map(({ property }) => property)));
+  const leftOut = withPrerequisites(lookUp(omitted.map(({ property }) => property)));
   for (const given of options.skip ?? []) {
     // Any search may meet a violation of an invariant, so there is always something to skip.
     const hasEffect = lookUp([given]).some(
@@ -102,7 +105,7 @@ function mayProveSafety({ scope, setup, properties }: Task): boolean {
 }
 
 /** The error names the variant, because another one in the same comparison may depend on the timeout. */
-function rejectUnusedTimers(question: Question, tasks: readonly Task[]): void {
+function rejectUnusedTimers(question: CheckRequest, tasks: readonly Task[]): void {
   const { variant, options } = question;
   function requireEffect(option: string, member?: number): void {
     if (
@@ -123,7 +126,7 @@ function rejectUnusedTimers(question: Question, tasks: readonly Task[]): void {
   }
 }
 
-function rejectIdleRules(question: Question, tasks: readonly Task[]): void {
+function rejectIdleRules(question: CheckRequest, tasks: readonly Task[]): void {
   const setups = tasks.map(({ setup }) => setup);
   for (const item of question.options.set ?? []) {
     const rule = findFieldOfItem(item, buildAskedSetup(question).scenario);

@@ -6,7 +6,7 @@ import { isModuleObject } from "#checker/model-check/modules/loading/registry.ts
 import { isChangeInCode } from "./coverage.ts";
 import { listGivenRules } from "./given-rules.ts";
 import { describeBug, listFoundBugs } from "./known-bugs.ts";
-import { isAboutOneScenario, type Question } from "./check-request.ts";
+import { isAboutOneScenario, type CheckRequest } from "./check-request.ts";
 import type { Result, Row } from "./result.ts";
 import { toRowOfNew } from "./rollout/plan-rollout.ts";
 import { laggingVoterId } from "./suite/faults/elections.ts";
@@ -43,7 +43,7 @@ function markGlimpses(results: readonly Result[], tasks: readonly Task[]): Resul
   );
 }
 
-function listExpectations(question: Question, tasks: readonly Task[]): Expectations {
+function listExpectations(question: CheckRequest, tasks: readonly Task[]): Expectations {
   const { variant } = question;
   // A check of one scenario claims nothing about a bug that needs another.
   const bugs = isAboutOneScenario(question) ? [] : listFoundBugs(variant);

@@ -10,7 +10,7 @@ import { formatList } from "#traces/util/format.ts";
 import type { Outcome, RunRecord, SavedState, SavedStep } from "./saved-run.ts";
 
 /** What one member did in one step. */
-export interface Reaction extends Outcome {
+export interface StepResponse extends Outcome {
   /** It is undefined for the first start. */
   readonly step: SavedStep | undefined;
   readonly before: SavedState | undefined;
@@ -21,12 +21,12 @@ export interface RunDifference {
   /** The position of the step among those of the first run, from 1. It is 0 for the start. */
   readonly step: number;
   /** What the first run did there. It is undefined if the second could not take the step. */
-  readonly reaction?: Reaction;
+  readonly reaction?: StepResponse;
   readonly text: string;
 }
 
 /** Returns the reactions of the start, and then those of each step. One that ended in a panic has none. */
-export function listReactions({ start, steps }: RunRecord): Reaction[][] {
+export function listStepResponses({ start, steps }: RunRecord): StepResponse[][] {
   const states = new Map<number, SavedState>();
   return [undefined, ...steps].map((step) =>
     (step?.outcomes ?? start).flatMap((outcome) => {
@@ -43,18 +43,18 @@ export const findDifference = (first: RunRecord, second: RunRecord): RunDifferen
   compareRuns(first, second, (a, b) => compareMembers(a, b) ?? compareClients(a, b));
 
 /** Like {@link findDifference}, but ignores what clients were told, on which no later step depends. */
-export const findDetour = (first: RunRecord, second: RunRecord): RunDifference | null =>
+export const findDivergence = (first: RunRecord, second: RunRecord): RunDifference | null =>
   compareRuns(first, second, compareMembers);
 
 function compareRuns(
   first: RunRecord,
   second: RunRecord,
-  compare: (then: Reaction, now: Reaction) => string | null,
+  compare: (then: StepResponse, now: StepResponse) => string | null,
 ): RunDifference | null {
   const repeated = new Map(
-    listReactions(second).map((reactions, i) => [second.steps[i - 1]?.id, reactions]),
+    listStepResponses(second).map((reactions, i) => [second.steps[i - 1]?.id, reactions]),
   );
-  for (const [position, reactions] of listReactions(first).entries()) {
+  for (const [position, reactions] of listStepResponses(first).entries()) {
     const step = first.steps[position - 1];
     const others = repeated.get(step?.id);
     if (others === undefined) return { step: position, text: describeOmission(step!) };
@@ -74,14 +74,14 @@ function describeOmission({ op, member, message, job }: SavedStep): string {
 }
 
 /** An adapter may report more today than it did then. */
-function compareMembers(then: Reaction, now: Reaction): string | null {
+function compareMembers(then: StepResponse, now: StepResponse): string | null {
   const [sentThen, sentNow] = [describeSent(then), describeSent(now)];
   if (sentThen !== sentNow) return `member ${then.member} sends ${sentNow} instead of ${sentThen}`;
   return compareFields(then.member, toComparable(then.after), toComparable(now.after));
 }
 
-function compareClients(then: Reaction, now: Reaction): string | null {
-  const listEvents = ({ acked = [], refused = [], reads = [] }: Reaction) => ({
+function compareClients(then: StepResponse, now: StepResponse): string | null {
+  const listEvents = ({ acked = [], refused = [], reads = [] }: StepResponse) => ({
     acked: acked.toSorted(),
     refused: refused.toSorted(),
     reads: reads.map((read) => read.join(":")).sort(),
@@ -90,7 +90,7 @@ function compareClients(then: Reaction, now: Reaction): string | null {
 }
 
 /** For example: "Vote to 1 and 3, and Stale to 2". */
-function describeSent({ sent = [] }: Reaction): string {
+function describeSent({ sent = [] }: StepResponse): string {
   const kinds = Array.from(
     Map.groupBy(sent, ({ type }) => type),
     ([type, own]) => `${type} to ${formatList(own.map(({ to }) => String(to)).sort())}`,

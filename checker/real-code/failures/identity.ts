@@ -18,7 +18,7 @@ import { membershipOps } from "#checker/real-code/run/response-errors.ts";
 import { formatKey, keepLetters, type PropertyName } from "#checker/real-code/run/properties.ts";
 import type { Run } from "#checker/real-code/run/run.ts";
 import type { Schedule } from "#checker/real-code/run/schedule.ts";
-import { listReactions } from "./differences.ts";
+import { listStepResponses } from "./differences.ts";
 import type { SavedRun } from "./saved-run.ts";
 
 export interface FailureIdentity {
@@ -70,7 +70,7 @@ export function identifySavedRun(
   saved: SavedRun,
   triggered: readonly string[] = [],
 ): FailureIdentity {
-  const reactions = listReactions(saved).flat();
+  const reactions = listStepResponses(saved).flat();
   const findVoters = (id: number) =>
     reactions.findLast(({ member }) => member === id)?.after.voters;
   return {

@@ -32,10 +32,10 @@ export const violationOf = ({ run }: Failure): RunViolation => run.violation!;
  * How many of the longest election timeouts a recovery gets. The search only suspects a cluster that is stuck
  * for 30, because split votes can take that long by chance. It is a failure once 300 were not enough.
  */
-export const patience = { search: 30, full: 300 };
+export const livenessTimeouts = { search: 30, full: 300 };
 
 /** Shrinking first saves time by giving up sooner. Only if that ends in a mere delay does it wait for longer. */
-const shrinkingPatiences = [10, patience.search];
+const shrinkingPatiences = [10, livenessTimeouts.search];
 
 const maxReplays = 10;
 /** Replays that cost more than this, in commands, end as soon as the failure has come back. */
@@ -78,17 +78,17 @@ export async function investigate(failure: Failure, options: InvestigationOption
   let isFlaky = false;
   // Of a failure that is confirmed, a replay only has to show whether the steps go the same way.
   const wasConfirmed = isConfirmed(failure);
-  const first = wasConfirmed ? { ...options, patience: 1 } : options;
-  await repeatRun(original.schedule, adaptOptions(first, violation), (run, replayer) => {
+  const first = wasConfirmed ? { ...options, livenessTimeouts: 1 } : options;
+  await reproduceRun(original.schedule, adaptOptions(first, violation), (run, replayer) => {
     isFlaky ||= findDifference(recordRun(original), recordRun(run)) !== null;
     if (!wasConfirmed) countReplay(failure, run);
     return isConfirmed(failure) || (replayer.cost > 5 * maxReplayCost && !isFlaky);
   });
   if (!isConfirmed(failure)) return;
 
-  for (const shortPatience of violation.isStuck ? shrinkingPatiences : [patience.full]) {
+  for (const shortPatience of violation.isStuck ? shrinkingPatiences : [livenessTimeouts.full]) {
     // If time is short, half of it is kept for the replays and for other failures.
-    const hasty = { ...options, patience: shortPatience, limits: limits.share(0.5) };
+    const hasty = { ...options, livenessTimeouts: shortPatience, limits: limits.share(0.5) };
     const small = await Replayer.use(adaptOptions(hasty, violation, true), (replayer) =>
       shrinkRun(original, replayer, {
         sizes: options.sizes,
@@ -124,7 +124,7 @@ async function adoptIfRepeatable(
   if (small !== failure.run && wasJudged && options.limits.isReached())
     Object.assign(failure, { run: small, replays: { count: 1, reproduced: 1 }, isShrunk });
 
-  await repeatRun(small.schedule, adaptOptions(options, violation), (run, replayer) => {
+  await reproduceRun(small.schedule, adaptOptions(options, violation), (run, replayer) => {
     countReplay(candidate, run);
     if (run.violation?.key === violation.key)
       Object.assign(failure, { run, replays: candidate.replays, isShrunk });
@@ -137,7 +137,7 @@ export const hasEnoughReplays = ({ reproduced }: Failure["replays"], { cost }: R
   reproduced > 0 && cost > maxReplayCost;
 
 /** Repeats a schedule up to ten times, until `isDone` says that a run has shown enough. */
-export function repeatRun(
+export function reproduceRun(
   schedule: Schedule,
   options: ReplayOptions,
   isDone: (run: Run, replayer: Replayer) => boolean,

@@ -10,7 +10,7 @@ import {
   seedSchema,
 } from "#checker/real-code/protocol/schema.ts";
 import { propertyNames } from "#checker/real-code/run/properties.ts";
-import { stepOps, taskNames } from "#checker/real-code/run/schedule.ts";
+import { stepOps, livenessGoalNames } from "#checker/real-code/run/schedule.ts";
 import {
   countSchema,
   createDocumentSchema,
@@ -84,7 +84,7 @@ export type SavedStep = InferReadonly<typeof stepSchema>;
 const recoverySchema = strictObject({
   seed: seedSchema,
   down: Type.Array(memberSchema),
-  tasks: Type.Array(stringEnum(...taskNames)),
+  tasks: Type.Array(stringEnum(...livenessGoalNames)),
   /** The rest only describes the recovery. A replay derives it from the fields above. */
   steps: Type.Array(stepSchema),
   omittedSteps: countSchema,

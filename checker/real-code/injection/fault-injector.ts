@@ -9,24 +9,24 @@
  */
 
 import type { Observation } from "#checker/real-code/run/run.ts";
-import { Chaser } from "#checker/real-code/random/follow-ups.ts";
+import { FollowUps } from "#checker/real-code/random/follow-ups.ts";
 import type { PlannedStep } from "#checker/real-code/random/nemesis.ts";
 import { classifyEffects } from "#checker/real-code/random/coverage-keys.ts";
-import { sometimes } from "#checker/core/random.ts";
+import { evenChancePercent } from "#checker/core/random.ts";
 import {
-  listPossibleFaults,
-  sweepFaults,
-  type ScenarioStep,
-  type SweepFaultName,
+  listEnabledInjectedFaults,
+  faultDefinitions,
+  type InjectionPoint,
+  type InjectedFaultName,
 } from "./faults.ts";
-import type { Stage } from "./scenario-driver.ts";
+import type { ScenarioDriver } from "./scenario-driver.ts";
 
 /** One way in which a fault can strike. */
-export interface SweepPoint {
+export interface InjectionCase {
   readonly moment: string;
   /** That of its step. */
   readonly situation: string;
-  readonly fault: SweepFaultName;
+  readonly fault: InjectedFaultName;
   readonly victim: number;
   /** What the fault holds back is released after this many further steps of its victim. */
   readonly releaseAfter?: number;
@@ -38,11 +38,11 @@ const maxRepetitions = 4;
 const maxHeldSteps = 6;
 const maxStepsBetweenFaults = 30;
 
-export class Director {
+export class FaultInjector {
   /** The points that this run has passed. */
-  readonly points: SweepPoint[] = [];
+  readonly points: InjectionCase[] = [];
 
-  readonly #faults: readonly SweepFaultName[];
+  readonly #faults: readonly InjectedFaultName[];
   #releaseAfter: number | undefined;
   #hasReleased = false;
   /** The victim's steps since the fault. */
@@ -58,24 +58,26 @@ export class Director {
 
   /** @param strikesTwice - Whether a random fault follows that of the point. */
   constructor(
-    private readonly stage: Stage,
-    readonly point: SweepPoint | null,
+    private readonly stage: ScenarioDriver,
+    readonly point: InjectionCase | null,
     private readonly strikesTwice: boolean,
   ) {
-    this.#faults = listPossibleFaults(stage.may);
+    this.#faults = listEnabledInjectedFaults(stage.isEnabled);
     this.#releaseAfter = point?.releaseAfter;
   }
 
   /** Whether all that the point names has happened. */
   get hasTriedPoint(): boolean {
-    return this.stage.hasStruck && (this.point!.releaseAfter === undefined || this.#hasReleased);
+    return (
+      this.stage.hasInjectedFault && (this.point!.releaseAfter === undefined || this.#hasReleased)
+    );
   }
 
   /** Members that list their jobs are stalled, so that the end of each job is a moment too. */
   async beginScenario(): Promise<void> {
     const { stage } = this;
-    for (const member of stage.may("finish") ? stage.members : [])
-      if (!stage.run.stalled.has(member)) await stage.act("stall", member);
+    for (const member of stage.isEnabled("finish") ? stage.members : [])
+      if (!stage.run.stalled.has(member)) await stage.takeStep("stall", member);
     stage.direct = this.#direct;
   }
 
@@ -84,26 +86,26 @@ export class Director {
     const { stage } = this;
     const { run, random } = stage;
     this.#isInEnding = true;
-    const releases = this.point!.releaseAfter === undefined && random.happens(sometimes);
+    const releases = this.point!.releaseAfter === undefined && random.chance(evenChancePercent);
     this.#releaseAfter = releases
       ? this.#heldSteps + 1 + random.drawInteger(2 * maxHeldSteps)
       : undefined;
 
     for (const id of stage.members) {
       const { jobs, isStopped } = run.states[id]!;
-      const isIdle = stage.may("finish") && jobs.length === 0 && this.#stepsToSecondFault < 0;
-      if (isStopped || this.#doomed.has(id)) await stage.act("restart", id);
-      else if (isIdle) await stage.act("sync", id);
+      const isIdle = stage.isEnabled("finish") && jobs.length === 0 && this.#stepsToSecondFault < 0;
+      if (isStopped || this.#doomed.has(id)) await stage.takeStep("restart", id);
+      else if (isIdle) await stage.takeStep("sync", id);
     }
   }
 
   readonly #direct = async (input: PlannedStep, take: () => Promise<void>): Promise<void> => {
     // Only the steps before the fault are moments, and names take time.
-    const kind = this.stage.hasStruck ? "" : nameInput(input);
+    const kind = this.stage.hasInjectedFault ? "" : nameInput(input);
     const count = (this.#counts.get(kind) ?? 0) + 1;
     const moment = `${kind} #${count}`;
     const due = this.#findDuePoint(moment, input);
-    const when = due && sweepFaults[due.fault].when;
+    const when = due && faultDefinitions[due.fault].when;
 
     if (when === "before" || when === "instead") await this.#strike(due!, input);
     if (when === "instead") return;
@@ -113,57 +115,62 @@ export class Director {
 
     this.#counts.set(kind, count);
     if (
-      !this.stage.hasStruck &&
+      !this.stage.hasInjectedFault &&
       (step.changes || count <= maxRepetitions) &&
       this.#isNew(kind, step)
     )
       this.points.push(...this.#listPoints(moment, step));
-    if (step.changes && !this.stage.hasStruck) this.#seen.clear();
+    if (step.changes && !this.stage.hasInjectedFault) this.#seen.clear();
 
     if (when === "after") await this.#strike(due!, input);
     else await this.#followFault(step);
   };
 
-  async #observe(input: PlannedStep, take: () => Promise<void>): Promise<ScenarioStep> {
+  async #observe(input: PlannedStep, take: () => Promise<void>): Promise<InjectionPoint> {
     const { states, network, observations } = this.stage.run;
     const [before, sent] = [states[input.member], network.sent.length];
     await take();
     const changes = states[input.member] !== before;
     const answersClient = Object.keys(observations.at(-1)!.clientEvents).length > 0;
     const hasEffect = changes || answersClient || network.sent.length > sent;
-    const situation = this.stage.hasStruck ? "" : nameSituation(input, observations.at(-1)!);
-    const writes = this.stage.may("finish") ? beginsWrite(observations.at(-1)!) : changes;
+    const situation = this.stage.hasInjectedFault ? "" : nameSituation(input, observations.at(-1)!);
+    const writes = this.stage.isEnabled("finish") ? beginsWrite(observations.at(-1)!) : changes;
     return { ...input, changes, hasEffect, writes, situation };
   }
 
-  #findDuePoint(moment: string, input: PlannedStep): SweepPoint | undefined {
-    if (!this.stage.hasStruck) return this.point?.moment === moment ? this.point : undefined;
+  #findDuePoint(moment: string, input: PlannedStep): InjectionCase | undefined {
+    if (!this.stage.hasInjectedFault) return this.point?.moment === moment ? this.point : undefined;
     if (input.op === "tick" || this.#stepsToSecondFault-- !== 0) return undefined;
     const step = { ...input, changes: true, hasEffect: true, writes: true, situation: "" };
     return this.stage.random.pick(this.#listPoints(moment, step));
   }
 
   /** A step is a repetition if it has come as far in its chain of answers before, and no member has changed since. */
-  #isNew(kind: string, { message, hasEffect }: ScenarioStep): boolean {
+  #isNew(kind: string, { message, hasEffect }: InjectionPoint): boolean {
     let depth = 0;
     for (let cause = message; cause !== undefined; cause = cause.answers) depth += 1;
     const { size } = this.#seen;
     return this.#seen.add(`${kind} ${depth} ${hasEffect}`).size > size;
   }
 
-  #listPoints(moment: string, step: ScenarioStep): SweepPoint[] {
+  #listPoints(moment: string, step: InjectionPoint): InjectionCase[] {
     const { situation } = step;
-    const points: SweepPoint[] = [];
+    const points: InjectionCase[] = [];
     for (const fault of this.#faults)
-      for (const victim of sweepFaults[fault].listVictims(step, this.stage))
+      for (const victim of faultDefinitions[fault].listVictims(step, this.stage))
         points.push({ moment, situation, fault, victim });
     return points;
   }
 
   /** While a fault lasts, each step of its victim may be its last. A release commutes with the steps of the others. */
-  async #followFault({ member, hasEffect }: ScenarioStep): Promise<void> {
+  async #followFault({ member, hasEffect }: InjectionPoint): Promise<void> {
     const { stage, point } = this;
-    if (!stage.hasStruck || this.#hasReleased || !sweepFaults[point!.fault].canBeReleased) return;
+    if (
+      !stage.hasInjectedFault ||
+      this.#hasReleased ||
+      !faultDefinitions[point!.fault].canBeReleased
+    )
+      return;
     if (member !== point!.victim || !hasEffect) return;
 
     const releaseAfter = (this.#heldSteps += 1);
@@ -172,27 +179,27 @@ export class Director {
     if (releaseAfter !== this.#releaseAfter) return;
 
     this.#hasReleased = true;
-    stage.ingredients.push("sweep/release");
+    stage.usedFeatures.push("sweep/release");
     await stage.releaseJobs();
   }
 
-  async #strike({ fault, victim }: SweepPoint, input: PlannedStep): Promise<void> {
+  async #strike({ fault, victim }: InjectionCase, input: PlannedStep): Promise<void> {
     const { stage } = this;
-    this.#hasStruckTwice = stage.hasStruck;
-    if (!stage.hasStruck) {
-      stage.chase = new Chaser(stage).chase;
+    this.#hasStruckTwice = stage.hasInjectedFault;
+    if (!stage.hasInjectedFault) {
+      stage.followUp = new FollowUps(stage).chase;
       this.#stepsToSecondFault = this.strikesTwice
         ? stage.random.drawInteger(maxStepsBetweenFaults)
         : -1;
     }
-    stage.hasStruck = true;
-    stage.ingredients.push(`sweep/${fault}`);
+    stage.hasInjectedFault = true;
+    stage.usedFeatures.push(`sweep/${fault}`);
 
     // The steps of a fault are no moments.
     stage.direct = null;
-    const { strike, restartPercent = 0 } = sweepFaults[fault];
+    const { strike, restartPercent = 0 } = faultDefinitions[fault];
     await strike(stage, victim, input);
-    if (stage.random.happens(restartPercent)) this.#doomed.add(victim);
+    if (stage.random.chance(restartPercent)) this.#doomed.add(victim);
     stage.direct = this.#direct;
   }
 }

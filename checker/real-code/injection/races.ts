@@ -7,31 +7,31 @@ import type { RunMessage } from "#checker/real-code/run/network.ts";
 import { write } from "#checker/real-code/random/follow-ups.ts";
 import { flush, passTime, watchCommits } from "#checker/real-code/random/deliveries.ts";
 import { runElection } from "#checker/real-code/random/elections.ts";
-import type { Stage } from "./scenario-driver.ts";
+import type { ScenarioDriver } from "./scenario-driver.ts";
 
 /** Makes two writes, and delays both for member 3. Only the first reaches the others, and is committed. */
-export async function delayWrites(stage: Stage): Promise<boolean> {
+export async function delayWrites(stage: ScenarioDriver): Promise<boolean> {
   const { run } = stage;
   const before = [...run.states];
   const haveHeard = (): boolean =>
     stage.listReachable().every((id) => run.states[id] !== before[id]);
   const hasCommitted = watchCommits(run);
 
-  stage.cutOff(3, "late");
-  await stage.act("propose", 1, run.nextRequest);
+  stage.partition(3, "late");
+  await stage.takeStep("propose", 1, run.nextRequest);
   await flush(stage, stage.members, haveHeard);
-  await stage.act("propose", 1, run.nextRequest);
+  await stage.takeStep("propose", 1, run.nextRequest);
   for (const message of run.network.inFlight) if (message.to === 3) stage.delay(message);
   await flush(stage, stage.members, hasCommitted);
 
   // What the leader has sent since would tell of the commit.
-  stage.cutOff(3, "lost");
+  stage.partition(3, "lost");
   await stage.reconnect();
   return hasCommitted();
 }
 
 /** Lets the leader send its snapshot, and delays that too. It shows in a type that member 2 has never been sent. */
-export async function delaySnapshot(stage: Stage): Promise<boolean> {
+export async function delaySnapshot(stage: ScenarioDriver): Promise<boolean> {
   const { network } = stage.run;
   const isCommon = ({ type }: RunMessage): boolean =>
     network.sent.some((other) => other.to === 2 && other.type === type);
@@ -41,19 +41,19 @@ export async function delaySnapshot(stage: Stage): Promise<boolean> {
   // Some leaders must first hear what the member lacks. Others need not, and then have not told it of the commit.
   const silentTicks = stage.random.pick([0, stage.electionTicks / 3]);
   for (let ticks = 0; ticks < stage.electionTicks && !findSnapshot(); ticks += 1) {
-    await stage.beginMove();
-    await stage.act("tick", 1, 1);
+    await stage.beginAction();
+    await stage.takeStep("tick", 1, 1);
     if (ticks >= silentTicks) await flush(stage, [1, 3], () => findSnapshot() !== undefined);
   }
 
-  await stage.beginMove();
+  await stage.beginAction();
   const snapshot = findSnapshot();
   if (snapshot !== undefined) stage.delay(snapshot);
   return snapshot !== undefined;
 }
 
 /** Member 3 begins a snapshot of its own. Before that is done, it has time to get a later one from the leader. */
-export async function overtakeCompaction(stage: Stage): Promise<boolean> {
+export async function overtakeCompaction(stage: ScenarioDriver): Promise<boolean> {
   const { states } = stage.run;
   const hasBegun = await stage.beginSlowJob("compact", 3);
   const lags = (): boolean => states[3]!.applied.length < states[1]!.applied.length;
@@ -66,17 +66,17 @@ export async function overtakeCompaction(stage: Stage): Promise<boolean> {
  * Two leaders of four voters each remove the other, and each has a quorum that the other does not need. So the second
  * must first commit an entry of its term (Ongaro, "bug in single-server membership changes", raft-dev, 2015).
  */
-export async function removeEachOther(stage: Stage): Promise<boolean> {
-  await stage.act("remove", 1, 2);
-  stage.cutOff(1, "lost");
+export async function removeEachOther(stage: ScenarioDriver): Promise<boolean> {
+  await stage.takeStep("remove", 1, 2);
+  stage.partition(1, "lost");
   const hasWon = await runElection(stage, 2, stage.listReachable(), 3);
-  await stage.act("remove", 2, 1);
+  await stage.takeStep("remove", 2, 1);
   await flush(stage, [2, 3]);
-  await stage.act("timeout", 2);
+  await stage.takeStep("timeout", 2);
   await flush(stage, [2, 3]);
 
   await stage.reconnect();
-  await stage.act("restart", 1);
+  await stage.takeStep("restart", 1);
   await runElection(stage, 1, [1, 4], 3);
   return hasWon;
 }
@@ -85,11 +85,11 @@ export async function removeEachOther(stage: Stage): Promise<boolean> {
  * The leader removes both followers, while member 2 applies nothing. If changes take effect on applying, that member
  * still has its first voters, and must not stand before it has caught up.
  */
-export async function outrunStateMachine(stage: Stage): Promise<boolean> {
-  await stage.holdJobs(2, ["apply"]);
+export async function outrunStateMachine(stage: ScenarioDriver): Promise<boolean> {
+  await stage.delayJobs(2, ["apply"]);
   await write(stage, stage.members);
   for (const id of [3, 2]) {
-    await stage.act("remove", 1, id);
+    await stage.takeStep("remove", 1, id);
     await passTime(stage, stage.members, 2);
   }
   await write(stage, [1]);
@@ -98,10 +98,10 @@ export async function outrunStateMachine(stage: Stage): Promise<boolean> {
 }
 
 /** Member 1 is replaced, and hears of its successor's entries, while the write of its own last one is still pending. */
-export async function outrunDisk(stage: Stage): Promise<boolean> {
-  await stage.holdJobs(1, ["write"]);
-  stage.cutOff(1, "lost");
-  await stage.act("propose", 1, stage.run.nextRequest);
+export async function outrunDisk(stage: ScenarioDriver): Promise<boolean> {
+  await stage.delayJobs(1, ["write"]);
+  stage.partition(1, "lost");
+  await stage.takeStep("propose", 1, stage.run.nextRequest);
   const hasWon = await runElection(stage, 2, stage.listReachable(), 3);
   await write(stage, stage.listReachable());
   await stage.reconnect();

@@ -11,19 +11,19 @@ import type { RunMessage } from "#checker/real-code/run/network.ts";
 import type { Run } from "#checker/real-code/run/run.ts";
 import type { StepOp } from "#checker/real-code/run/schedule.ts";
 import { flush, passTime } from "#checker/real-code/random/deliveries.ts";
-import type { Guide } from "#checker/real-code/random/coverage-map.ts";
+import type { CoverageMap } from "#checker/real-code/random/coverage-map.ts";
 import { Nemesis, type PlannedStep } from "#checker/real-code/random/nemesis.ts";
-import type { Permission } from "#checker/real-code/random/features.ts";
-import { calmProfile } from "#checker/real-code/random/fault-mix.ts";
-import { sometimes, type Random } from "#checker/core/random.ts";
+import type { FeatureCheck } from "#checker/real-code/random/features.ts";
+import { faultFreeMix } from "#checker/real-code/random/fault-mix.ts";
+import { evenChancePercent, type Random } from "#checker/core/random.ts";
 
 /** What becomes of the messages of a member that is cut off. */
 type Fate = "lost" | "late";
 
-export class Stage extends Nemesis {
+export class ScenarioDriver extends Nemesis {
   /** Takes each step in place of the stage, by calling `take`, unless a fault prevents that. */
   direct: ((input: PlannedStep, take: () => Promise<void>) => Promise<void>) | null = null;
-  hasStruck = false;
+  hasInjectedFault = false;
 
   readonly #cuts = new Map<number, Fate>();
   readonly #heldLinks = new Set<string>();
@@ -31,11 +31,11 @@ export class Stage extends Nemesis {
   #slowJobs: { readonly member: number; readonly job: Job }[] = [];
   readonly #heldKinds = new Map<number, readonly JobKind[]>();
 
-  constructor(run: Run, random: Random, guide: Guide, may: Permission) {
+  constructor(run: Run, random: Random, guide: CoverageMap, may: FeatureCheck) {
     // A library may spare an heir the checks that any other candidate must pass. The leader's message to that heir
     // is delivered at once, so it may overtake others.
-    const handover = may("transfer") && may("overtaking") ? sometimes : 0;
-    super(run, random, guide, may, { ...calmProfile, handover });
+    const handover = may("transfer") && may("overtaking") ? evenChancePercent : 0;
+    super(run, random, guide, may, { ...faultFreeMix, handover });
   }
 
   /** The guide is not told, since it would take the situations of the scenarios for common ones. */
@@ -61,11 +61,11 @@ export class Stage extends Nemesis {
 
   /** A restart in the middle of a scenario would be a fault that the sweep has not chosen. */
   override get mayRestart(): boolean {
-    return this.hasStruck && this.may("restart");
+    return this.hasInjectedFault && this.isEnabled("restart");
   }
 
   override waitsForDisk(member: number): boolean {
-    if (!this.may("finish")) return this.run.stalled.has(member);
+    if (!this.isEnabled("finish")) return this.run.stalled.has(member);
     return this.run.states[member]!.jobs.some(({ kind }) => kind === "write");
   }
 
@@ -73,8 +73,8 @@ export class Stage extends Nemesis {
     return this.members.filter((id) => !this.#cuts.has(id));
   }
 
-  cutOff(member: number, fate: Fate): void {
-    this.#cuts.set(member, this.may("late") ? fate : "lost");
+  partition(member: number, fate: Fate): void {
+    this.#cuts.set(member, this.isEnabled("late") ? fate : "lost");
   }
 
   holdLink(from: number, to: number): void {
@@ -100,7 +100,7 @@ export class Stage extends Nemesis {
   }
 
   async restartAll(): Promise<void> {
-    for (const member of this.members) await this.act("restart", member);
+    for (const member of this.members) await this.takeStep("restart", member);
     for (const message of [...this.run.network.inFlight]) await this.#lose(message);
   }
 
@@ -116,23 +116,23 @@ export class Stage extends Nemesis {
     this.#delayed.push(message);
   }
 
-  holdJob(member: number, job: Job): void {
+  delayJob(member: number, job: Job): void {
     this.#slowJobs.push({ member, job });
   }
 
   /** Gives a command, and holds the jobs that it begins. Returns whether there are any. */
   async beginSlowJob(op: StepOp, member: number): Promise<boolean> {
-    await this.act("stall", member);
+    await this.takeStep("stall", member);
     await this.give({ op, member });
     const { jobs } = this.run.states[member]!;
-    for (const job of jobs) this.holdJob(member, job);
+    for (const job of jobs) this.delayJob(member, job);
     return jobs.length > 0;
   }
 
   /** Lets none of a member's jobs of these kinds end. */
-  async holdJobs(member: number, kinds: readonly JobKind[]): Promise<void> {
+  async delayJobs(member: number, kinds: readonly JobKind[]): Promise<void> {
     this.#heldKinds.set(member, union(this.#heldKinds.get(member) ?? [], kinds));
-    if (!this.run.stalled.has(member)) await this.act("stall", member);
+    if (!this.run.stalled.has(member)) await this.takeStep("stall", member);
   }
 
   /** Lets the delayed messages arrive. */
@@ -148,8 +148,8 @@ export class Stage extends Nemesis {
     this.#slowJobs = [];
     this.#heldKinds.clear();
     for (const member of [...this.run.stalled]) {
-      if (this.may("finish")) await this.finishJobs(member);
-      else await this.act("sync", member);
+      if (this.isEnabled("finish")) await this.finishJobs(member);
+      else await this.takeStep("sync", member);
     }
   }
 }
@@ -158,20 +158,23 @@ const patienceTimeouts = 3;
 /** After a fault, a scenario may never reach its goal. */
 const ticksAfterFault = 2;
 
-export const leaderOf = (stage: Stage): number => stage.findNewestLeader() ?? 1;
+export const leaderOf = (stage: ScenarioDriver): number => stage.findNewestLeader() ?? 1;
 
 /** Lets messages arrive, and time pass, until a goal is reached and the leader's followers agree with it. */
-export async function settleStage(stage: Stage, isReached = (): boolean => true): Promise<boolean> {
+export async function waitForConvergence(
+  stage: ScenarioDriver,
+  isReached = (): boolean => true,
+): Promise<boolean> {
   await flush(stage, stage.members);
   for (let left = patienceTimeouts * stage.electionTicks; left > 0; left -= 1) {
     if (isSettled(stage) && isReached()) return true;
-    if (stage.hasStruck) left = Math.min(left, ticksAfterFault);
+    if (stage.hasInjectedFault) left = Math.min(left, ticksAfterFault);
     await passTime(stage, stage.listReachable(), 1);
   }
   return false;
 }
 
-function isSettled(stage: Stage): boolean {
+function isSettled(stage: ScenarioDriver): boolean {
   const { states } = stage.run;
   const leader = states[leaderOf(stage)]!;
   const followers = [...stage.run.votersOf(leaderOf(stage)), ...(leader.learners ?? [])];

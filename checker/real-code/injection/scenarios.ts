@@ -2,7 +2,7 @@
 
 import { flush } from "#checker/real-code/random/deliveries.ts";
 import { raiseTerm } from "#checker/real-code/random/elections.ts";
-import type { Ingredient } from "#checker/real-code/random/features.ts";
+import type { SearchFeature } from "#checker/real-code/random/features.ts";
 import { changeNames, type ChangeName } from "#checker/real-code/random/fault-mix.ts";
 import { listTargets } from "#checker/real-code/random/requests.ts";
 import {
@@ -13,46 +13,55 @@ import {
   overtakeCompaction,
   removeEachOther,
 } from "./races.ts";
-import { findMember, hasChanged, parseAct, type Act, type SweepScenario } from "./script.ts";
-import { leaderOf, settleStage, type Stage } from "./scenario-driver.ts";
+import {
+  findMember,
+  hasChanged,
+  parseScenarioStep,
+  type ScriptStep,
+  type InjectionScenario,
+} from "./script.ts";
+import { leaderOf, waitForConvergence, type ScenarioDriver } from "./scenario-driver.ts";
 
 /** Takes every act, even after one has missed its goal. Returns whether none has. */
-export async function takeActs(stage: Stage, acts: readonly Act[]): Promise<boolean> {
+export async function runScenarioSteps(
+  stage: ScenarioDriver,
+  acts: readonly ScriptStep[],
+): Promise<boolean> {
   let areReached = true;
   for (const act of acts) if (!(await act(stage))) areReached = false;
   return areReached;
 }
 
-const contest: Act = async (stage) => {
+const contest: ScriptStep = async (stage) => {
   for (const rival of [1, 2]) await raiseTerm(stage, rival, stage.members.slice(2));
-  return settleStage(stage);
+  return waitForConvergence(stage);
 };
 
-const restartAll: Act = async (stage) => {
+const restartAll: ScriptStep = async (stage) => {
   await stage.restartAll();
   return true;
 };
 
 /** Asks for a change of any kind, if one is possible, and does not wait for it. */
-const askForChange: Act = async (stage) => {
+const askForChange: ScriptStep = async (stage) => {
   const listFor = (op: ChangeName): number[] => listTargets(stage, op, leaderOf(stage));
-  const ops = changeNames.filter((op) => stage.may(op) && listFor(op).length > 0);
+  const ops = changeNames.filter((op) => stage.isEnabled(op) && listFor(op).length > 0);
   if (ops.length === 0) return false;
   const op = stage.random.pick(ops);
-  await stage.act(op, leaderOf(stage), stage.random.pick(listFor(op)));
+  await stage.takeStep(op, leaderOf(stage), stage.random.pick(listFor(op)));
   return true;
 };
 
 /** Takes a change only as far as the leader's voters show it, so a joint configuration is not yet left. */
 const begin =
-  (op: ChangeName, name: string): Act =>
+  (op: ChangeName, name: string): ScriptStep =>
   async (stage) => {
     const [leader, { states }] = [leaderOf(stage), stage.run];
     const { voters } = states[leader]!;
     const hasBegun = (): boolean => states[leader]!.voters !== voters;
-    await stage.act(op, leader, findMember(stage, name));
+    await stage.takeStep(op, leader, findMember(stage, name));
     for (let left = stage.electionTicks; left > 0 && !hasBegun(); left -= 1) {
-      await stage.act("tick", leader, 1);
+      await stage.takeStep("tick", leader, 1);
       await flush(stage, stage.members, hasBegun);
     }
     return hasBegun();
@@ -60,40 +69,41 @@ const begin =
 
 /** Asks for two changes at once. A library makes a joint change of them, or must be asked again for the second. */
 const replace =
-  (name: string): Act =>
+  (name: string): ScriptStep =>
   async (stage) => {
     const target = findMember(stage, name);
     const mayRemove = (): boolean => listTargets(stage, "remove", leaderOf(stage)).includes(target);
-    await stage.act("add", leaderOf(stage), findMember(stage, "spare"));
-    if (mayRemove()) await stage.act("remove", leaderOf(stage), target);
-    const hasJoined = await settleStage(stage, () =>
+    await stage.takeStep("add", leaderOf(stage), findMember(stage, "spare"));
+    if (mayRemove()) await stage.takeStep("remove", leaderOf(stage), target);
+    const hasJoined = await waitForConvergence(stage, () =>
       hasChanged(stage, "add", findMember(stage, "spare")),
     );
-    return (!mayRemove() || (await parseAct(`remove ${target}`)(stage))) && hasJoined;
+    return (!mayRemove() || (await parseScenarioStep(`remove ${target}`)(stage))) && hasJoined;
   };
 
 /** Whether these requests succeed is up to the library. */
 const askAt =
-  (name: string): Act =>
+  (name: string): ScriptStep =>
   async (stage) => {
-    await stage.act("propose", findMember(stage, name), stage.run.nextRequest);
-    if (stage.may("read")) await stage.act("read", findMember(stage, name), stage.run.nextRequest);
-    return settleStage(stage);
+    await stage.takeStep("propose", findMember(stage, name), stage.run.nextRequest);
+    if (stage.isEnabled("read"))
+      await stage.takeStep("read", findMember(stage, name), stage.run.nextRequest);
+    return waitForConvergence(stage);
   };
 
-const releaseMessages: Act = async (stage) => {
+const releaseMessages: ScriptStep = async (stage) => {
   await stage.releaseMessages();
-  return settleStage(stage);
+  return waitForConvergence(stage);
 };
 
 /** Only a restart shows what member 3 has kept. */
-const restartThird: Act = async (stage) => {
-  if (stage.may("restart")) await stage.act("restart", 3);
-  return settleStage(stage);
+const restartThird: ScriptStep = async (stage) => {
+  if (stage.isEnabled("restart")) await stage.takeStep("restart", 3);
+  return waitForConvergence(stage);
 };
 
 /** A line of a script, or code for what no script can say. */
-type Line = string | Act;
+type Line = string | ScriptStep;
 
 const without = (name: string, ...lines: Line[]): Line[] => [`cut ${name}`, ...lines, "heal"];
 
@@ -124,7 +134,7 @@ const loseBurst = [
 const loseTwoChanges = [...calm, askForChange, askForChange, ...replaceLeader([])];
 const overtakeSnapshot = [...calm, delayWrites, "compact &", delaySnapshot];
 
-type Row = [string, number[], Ingredient[], Line[], Line[]];
+type Row = [string, number[], SearchFeature[], Line[], Line[]];
 
 // prettier-ignore
 const rows: Row[] = [
@@ -175,10 +185,10 @@ const rows: Row[] = [
   ["undoing a change by snapshot", [3],          ["remove", "compact"],            loseChange("compact"), ["settle"]],
 ];
 
-const toActs = (lines: readonly Line[]): Act[] =>
-  lines.map((line) => (typeof line === "string" ? parseAct(line) : line));
+const toActs = (lines: readonly Line[]): ScriptStep[] =>
+  lines.map((line) => (typeof line === "string" ? parseScenarioStep(line) : line));
 
-export const sweepScenarios: readonly SweepScenario[] = rows.map(
+export const injectionScenarios: readonly InjectionScenario[] = rows.map(
   ([name, sizes, needs, prologue, acts]) => ({
     name,
     sizes,

@@ -13,36 +13,36 @@ import { range } from "es-toolkit";
 import { maxMembers, type JobKind } from "#checker/real-code/protocol/schema.ts";
 import { flush, passTime } from "#checker/real-code/random/deliveries.ts";
 import { runElection } from "#checker/real-code/random/elections.ts";
-import type { Ingredient } from "#checker/real-code/random/features.ts";
+import type { SearchFeature } from "#checker/real-code/random/features.ts";
 import { changeNames, type ChangeName } from "#checker/real-code/random/fault-mix.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import { leaderOf, settleStage, type Stage } from "./scenario-driver.ts";
+import { leaderOf, waitForConvergence, type ScenarioDriver } from "./scenario-driver.ts";
 
 /** Returns whether it has reached its goal. */
-export type Act = (stage: Stage) => Promise<boolean>;
+export type ScriptStep = (stage: ScenarioDriver) => Promise<boolean>;
 
-export interface SweepScenario {
+export interface InjectionScenario {
   readonly name: string;
   /** The numbers of voters. */
   readonly sizes: readonly number[];
-  readonly needs: readonly Ingredient[];
+  readonly needs: readonly SearchFeature[];
   /** No fault strikes here. */
-  readonly prologue: readonly Act[];
-  readonly acts: readonly Act[];
+  readonly prologue: readonly ScriptStep[];
+  readonly acts: readonly ScriptStep[];
 }
 
 type RequestOp = "propose" | "read" | "compact" | "transfer" | ChangeName;
 type Words = Readonly<Record<string, string | undefined>>;
 
 /** Only a verb with a goal returns a boolean. */
-type Verb = (stage: Stage, words: Words) => unknown;
+type Verb = (stage: ScenarioDriver, words: Words) => unknown;
 
-export function findMember(stage: Stage, name = "leader"): number {
+export function findMember(stage: ScenarioDriver, name = "leader"): number {
   const { voters } = stage.run.setup;
   return { leader: leaderOf(stage), last: voters, spare: voters + 1 }[name] ?? Number(name);
 }
 
-export function hasChanged(stage: Stage, op: ChangeName, target: number): boolean {
+export function hasChanged(stage: ScenarioDriver, op: ChangeName, target: number): boolean {
   const { voters = [], outgoing = [], learners = [] } = stage.run.states[leaderOf(stage)]!;
   if (outgoing.length > 0) return false;
   if (op === "demote") return !voters.includes(target);
@@ -63,14 +63,16 @@ const request: Verb = async (stage, { verb, who, at, goesOn }) => {
     if (op === "compact") return !log || states[member]!.log?.first !== log.first;
     return op === "transfer" ? stage.isLeader(arg) : hasChanged(stage, op, arg);
   };
-  await stage.act(op, member, arg);
-  return Boolean(goesOn) || (op === "compact" && isReached()) || settleStage(stage, isReached);
+  await stage.takeStep(op, member, arg);
+  return (
+    Boolean(goesOn) || (op === "compact" && isReached()) || waitForConvergence(stage, isReached)
+  );
 };
 
 const elect: Verb = async (stage, { who, goesOn }) => {
   const member = findMember(stage, who);
   await runElection(stage, member, stage.listReachable(), 3);
-  return Boolean(goesOn) || ((await settleStage(stage)) && stage.isLeader(member));
+  return Boolean(goesOn) || ((await waitForConvergence(stage)) && stage.isLeader(member));
 };
 
 const holdLinks: Verb = (stage, { from, to }) => {
@@ -89,26 +91,26 @@ const verbs = Object.entries<Verb>({
   [`elect ${who}${goesOn}`]: elect,
   [`(?:write|read|compact)${at}${goesOn}`]: request,
   [`(?:transfer|${changeNames.join("|")}) ${who}${at}${goesOn}`]: request,
-  [`(?:restart|timeout) ${who}`]: (stage, { verb, who }) => stage.act(verb as "restart", findMember(stage, who)),
-  [`(?:cut|hold) ${who}`]: (stage, { verb, who }) => stage.cutOff(findMember(stage, who), verb === "cut" ? "lost" : "late"),
+  [`(?:restart|timeout) ${who}`]: (stage, { verb, who }) => stage.takeStep(verb as "restart", findMember(stage, who)),
+  [`(?:cut|hold) ${who}`]: (stage, { verb, who }) => stage.partition(findMember(stage, who), verb === "cut" ? "lost" : "late"),
   [`hold ${link}`]: holdLinks,
   "heal": (stage) => stage.heal(),
-  [`stall ${who} (?<kind>write|apply|snapshot)`]: (stage, { who, kind }) => stage.holdJobs(findMember(stage, who), [kind as JobKind]),
+  [`stall ${who} (?<kind>write|apply|snapshot)`]: (stage, { who, kind }) => stage.delayJobs(findMember(stage, who), [kind as JobKind]),
   "sync": (stage) => stage.releaseJobs(),
   "deliver": (stage) => flush(stage, stage.members),
   "tick (?<ticks>\\d{1,3})": (stage, { ticks }) => passTime(stage, stage.listReachable(), Number(ticks)),
-  "settle": (stage) => settleStage(stage),
+  "settle": (stage) => waitForConvergence(stage),
 }).map(([pattern, take]) => ({ pattern: new RegExp(`^${pattern}$`), take }));
 
 /** @throws UsageError if the line is no act. */
-export function parseAct(line: string, place = "script"): Act {
+export function parseScenarioStep(line: string, place = "script"): ScriptStep {
   const verb = verbs.find(({ pattern }) => pattern.test(line));
   if (verb === undefined) throw new UsageError(`${place}: cannot read "${line}".`);
   const words = { verb: line.split(" ")[0], ...verb.pattern.exec(line)!.groups };
   return async (stage) => (await verb.take(stage, words)) !== false;
 }
 
-function listNeeds(line: string): Ingredient[] {
+function listNeeds(line: string): SearchFeature[] {
   const [verb, target, kind] = line.split(" ");
   if (verb === "add" && target !== "spare") return ["rejoin"];
   if (verb === "stall") return [kind === "write" ? "stall" : "finish"];
@@ -118,9 +120,9 @@ function listNeeds(line: string): Ingredient[] {
 }
 
 /** @throws UsageError if a line is wrong. */
-export function parseScript(name: string, text: string): SweepScenario {
-  const scenario = { name, sizes: [3], needs: [] as Ingredient[], prologue: [] as Act[] };
-  const acts: Act[] = [];
+export function parseScript(name: string, text: string): InjectionScenario {
+  const scenario = { name, sizes: [3], needs: [] as SearchFeature[], prologue: [] as ScriptStep[] };
+  const acts: ScriptStep[] = [];
   for (const [i, raw] of text.split("\n").entries()) {
     const line = raw.replace(/#.*/, "").trim().replaceAll(/\s+/g, " ");
     const place = `${name}:${i + 1}`;
@@ -140,7 +142,7 @@ export function parseScript(name: string, text: string): SweepScenario {
 
     if (isHeader) scenario.sizes = numbers;
     else if (line === "---") scenario.prologue.push(...acts.splice(0));
-    else if (line !== "") acts.push(parseAct(line, place));
+    else if (line !== "") acts.push(parseScenarioStep(line, place));
     scenario.needs.push(...listNeeds(line));
   }
   if (acts.length + scenario.prologue.length === 0) throw new UsageError(`${name} has no act.`);

@@ -13,21 +13,21 @@ import { drawSeed } from "#checker/real-code/run/fault-free-cluster.ts";
 import type { Run } from "#checker/real-code/run/run.ts";
 import type { Setup } from "#checker/real-code/run/schedule.ts";
 import { recoverIfUnusual } from "#checker/real-code/random/liveness-phase.ts";
-import type { Guide } from "#checker/real-code/random/coverage-map.ts";
-import { takeFurtherMoves } from "#checker/real-code/random/actions.ts";
+import type { CoverageMap } from "#checker/real-code/random/coverage-map.ts";
+import { runFurtherActions } from "#checker/real-code/random/actions.ts";
 import { Nemesis, type PlannedRun } from "#checker/real-code/random/nemesis.ts";
-import type { Permission } from "#checker/real-code/random/features.ts";
-import { Random, rarely, sometimes } from "#checker/core/random.ts";
-import { Director, type SweepPoint } from "./fault-injector.ts";
-import { endings, recoverFromScenario, succession, takeEnding } from "./probes.ts";
-import { sweepFaults } from "./faults.ts";
-import { sweepScenarios, takeActs } from "./scenarios.ts";
-import type { SweepScenario } from "./script.ts";
-import { Stage } from "./scenario-driver.ts";
+import type { FeatureCheck } from "#checker/real-code/random/features.ts";
+import { Random, lowChancePercent, evenChancePercent } from "#checker/core/random.ts";
+import { FaultInjector, type InjectionCase } from "./fault-injector.ts";
+import { probes, recoverFromScenario, successorProbe, runProbe } from "./probes.ts";
+import { faultDefinitions } from "./faults.ts";
+import { injectionScenarios, runScenarioSteps } from "./scenarios.ts";
+import type { InjectionScenario } from "./script.ts";
+import { ScenarioDriver } from "./scenario-driver.ts";
 
 interface Entry {
   /** The point, in the most unusual situation in which a run has passed it. */
-  point: SweepPoint;
+  point: InjectionCase;
   /** The seed of that run. Other options of the library may lead around the point, or to a common situation. */
   seed: number;
   readonly firstEnding: number;
@@ -35,7 +35,7 @@ interface Entry {
 }
 
 interface Scene {
-  readonly scenario: SweepScenario;
+  readonly scenario: InjectionScenario;
   readonly voters: number;
   /** The number of scenes that its scenario has. */
   readonly siblings: number;
@@ -51,7 +51,7 @@ interface Scene {
   cameAbout: boolean;
 }
 
-export interface SweepCoverage {
+export interface InjectionCoverage {
   readonly runs: number;
   readonly faults: readonly string[];
   readonly scenarios: readonly {
@@ -71,21 +71,21 @@ export const expectedSteps = 150;
 
 const drawsPerPlan = 8;
 
-const needsSpare = ({ needs }: SweepScenario): boolean =>
+const needsSpare = ({ needs }: InjectionScenario): boolean =>
   needs.includes("add") || needs.includes("addLearner");
 
-export class Sweep {
+export class SystematicInjection {
   readonly #scenes: Scene[];
   /** How often each fault has been planned in each situation, in any scene. */
   readonly #plans = new Map<string, number>();
 
   /** @param sizes - The numbers of voters that are allowed. */
   constructor(
-    private readonly guide: Guide,
-    private readonly may: Permission,
+    private readonly guide: CoverageMap,
+    private readonly may: FeatureCheck,
     hasSpares: boolean,
     sizes: readonly number[] = range(1, maxMembers + 1),
-    scenarios = sweepScenarios,
+    scenarios = injectionScenarios,
   ) {
     this.#scenes = scenarios
       .filter((scenario) => scenario.needs.every(may) && (hasSpares || !needsSpare(scenario)))
@@ -102,13 +102,14 @@ export class Sweep {
     scene.runs += 1;
     const retried = scene.missed.pop();
     const entry = retried ?? this.#takeEntry(scene, random);
-    const keepsSeed = entry !== undefined && (entry === retried || random.happens(sometimes));
+    const keepsSeed =
+      entry !== undefined && (entry === retried || random.chance(evenChancePercent));
     const seed = keepsSeed ? entry.seed : drawSeed(random);
 
     const own = new Random(seed);
-    const stage = new Stage(createRun(drawSetup(scene, own)), own, this.guide, this.may);
-    const strikesTwice = random.happens(entry?.tries ? sometimes : rarely);
-    const director = new Director(stage, entry?.point ?? null, strikesTwice);
+    const stage = new ScenarioDriver(createRun(drawSetup(scene, own)), own, this.guide, this.may);
+    const strikesTwice = random.chance(entry?.tries ? evenChancePercent : lowChancePercent);
+    const director = new FaultInjector(stage, entry?.point ?? null, strikesTwice);
 
     const drive = async (): Promise<void> => {
       try {
@@ -130,9 +131,9 @@ export class Sweep {
     const run = createRun(drawSetup(scene, random));
     const nemesis = new Nemesis(run, random, this.guide, this.may);
     const drive = async (): Promise<void> => {
-      const stage = new Stage(run, random, this.guide, this.may);
-      if (await takeActs(stage, [...prologue, ...acts])) scene.cameAbout = true;
-      await takeFurtherMoves(nemesis);
+      const stage = new ScenarioDriver(run, random, this.guide, this.may);
+      if (await runScenarioSteps(stage, [...prologue, ...acts])) scene.cameAbout = true;
+      await runFurtherActions(nemesis);
     };
     return { nemesis, drive };
   }
@@ -148,8 +149,8 @@ export class Sweep {
 
     // The many restarts and slow jobs must not crowd out the few failed jobs, nor the appends the snapshots.
     const all = [...untried.values()];
-    const favored = all.filter(([entry]) => sweepFaults[entry!.point.fault].isFavored);
-    const queues = favored.length > 0 && random.happens(sometimes) ? favored : all;
+    const favored = all.filter(([entry]) => faultDefinitions[entry!.point.fault].isFavored);
+    const queues = favored.length > 0 && random.chance(evenChancePercent) ? favored : all;
     const drawn = Array.from({ length: drawsPerPlan }, () => random.pick(random.pick(queues)));
     const entry = minBy(drawn, ({ point }) => this.#countPlans(point))!;
     this.#plans.set(namePlan(entry.point), this.#countPlans(entry.point) + 1);
@@ -161,15 +162,15 @@ export class Sweep {
     return entry;
   }
 
-  #countPlans(point: SweepPoint): number {
+  #countPlans(point: InjectionCase): number {
     return this.#plans.get(namePlan(point)) ?? 0;
   }
 
-  #addEntry(scene: Scene, point: SweepPoint, seed: number, random: Random): void {
+  #addEntry(scene: Scene, point: InjectionCase, seed: number, random: Random): void {
     const key = `${point.moment} ${nameKind(point)} ${point.victim} ${point.releaseAfter}`;
     const known = scene.entries.get(key);
     if (known === undefined) {
-      const entry = { point, seed, firstEnding: random.drawInteger(endings.length), tries: 0 };
+      const entry = { point, seed, firstEnding: random.drawInteger(probes.length), tries: 0 };
       scene.entries.set(key, entry);
       enqueue(scene, entry);
     } else if (point.situation === known.point.situation) {
@@ -179,7 +180,7 @@ export class Sweep {
     }
   }
 
-  get coverage(): SweepCoverage {
+  get coverage(): InjectionCoverage {
     const listEntries = (scene: Scene): Entry[] => [...scene.entries.values()];
     const countMoments = (scene: Scene): number =>
       new Set(listEntries(scene).map(({ point }) => point.moment)).size;
@@ -204,7 +205,7 @@ export class Sweep {
 }
 
 /** If the user or the adapter allows none of a scenario's usual sizes, the next larger one will do. */
-function listSizes(scenario: SweepScenario, allowed: readonly number[]): number[] {
+function listSizes(scenario: InjectionScenario, allowed: readonly number[]): number[] {
   const largest = needsSpare(scenario) ? maxMembers - 1 : maxMembers;
   const possible = range(scenario.sizes[0]!, largest + 1).filter((size) => allowed.includes(size));
   const usual = possible.filter((size) => scenario.sizes.includes(size));
@@ -216,7 +217,7 @@ function drawSetup({ voters, scenario }: Scene, random: Random): Setup {
   return { members: Math.min(maxMembers, voters + spares), voters, seed: drawSeed(random) };
 }
 
-const createScenes = (scenario: SweepScenario, sizes: readonly number[]): Scene[] =>
+const createScenes = (scenario: InjectionScenario, sizes: readonly number[]): Scene[] =>
   sizes.map((voters) => ({
     scenario,
     voters,
@@ -233,38 +234,38 @@ const createScenes = (scenario: SweepScenario, sizes: readonly number[]): Scene[
 async function play(
   scene: Scene,
   entry: Entry | undefined,
-  stage: Stage,
-  director: Director,
+  stage: ScenarioDriver,
+  director: FaultInjector,
 ): Promise<void> {
   const { scenario } = scene;
-  stage.ingredients.push(`sweep/${scenario.name}`);
-  const isPrepared = await takeActs(stage, scenario.prologue);
+  stage.usedFeatures.push(`sweep/${scenario.name}`);
+  const isPrepared = await runScenarioSteps(stage, scenario.prologue);
   if (entry !== undefined && (await recoverIfUnusual(stage))) return;
   await director.beginScenario();
-  const isReached = await takeActs(stage, scenario.acts);
+  const isReached = await runScenarioSteps(stage, scenario.acts);
   if (isPrepared && isReached && director.points.length > 0) scene.cameAbout = true;
 
   // A run that has missed its point shows nothing new, unless the scenario itself has gone wrong.
-  if (entry !== undefined && !stage.hasStruck && isReached) return;
-  if (entry !== undefined && stage.hasStruck) {
+  if (entry !== undefined && !stage.hasInjectedFault && isReached) return;
+  if (entry !== undefined && stage.hasInjectedFault) {
     const isCutOff = !stage.listReachable().includes(entry.point.victim);
-    const next = endings[(entry.firstEnding + entry.tries) % endings.length]!;
-    const ending = isCutOff ? succession : next;
+    const next = probes[(entry.firstEnding + entry.tries) % probes.length]!;
+    const ending = isCutOff ? successorProbe : next;
     await director.beginEnding();
     if (!isCutOff && (await recoverIfUnusual(stage))) return;
     const { chosen } = stage.run.clients;
     const writes = chosen.length;
-    await takeEnding(stage, scenario, ending, entry.point.victim);
+    await runProbe(stage, scenario, ending, entry.point.victim);
     // A recovery costs as much as all the rest, and a cluster that has just served clients is seldom stuck.
     const hasServed = ending.length > 0 && chosen.length > writes;
-    if (hasServed && stage.random.happens(sometimes)) return;
+    if (hasServed && stage.random.chance(evenChancePercent)) return;
   }
   await recoverFromScenario(stage, scenario);
 }
 
-const nameKind = ({ fault, releaseAfter }: SweepPoint): string =>
+const nameKind = ({ fault, releaseAfter }: InjectionCase): string =>
   `${fault} ${releaseAfter !== undefined}`;
-const namePlan = (point: SweepPoint): string => `${nameKind(point)} ${point.situation}`;
+const namePlan = (point: InjectionCase): string => `${nameKind(point)} ${point.situation}`;
 
 function enqueue({ untried }: Scene, entry: Entry): void {
   untried.getOrInsert(nameKind(entry.point), []).push(entry);

@@ -10,9 +10,9 @@
 import { stripVTControlCharacters } from "node:util";
 
 import { escapeUntrustedText, toPlainLine } from "#traces/util/escape.ts";
-import { findPlace, locateFrameNames } from "./stacks.ts";
+import { findPanicLocation, locateFrameNames } from "./stacks.ts";
 
-export interface LastWords {
+export interface CrashReport {
   /** The line that names the cause. It is null if nothing was written. */
   readonly cause: string | null;
   /** The function and file that have thrown it, if a stack shows them. */
@@ -47,7 +47,7 @@ const linePart = /.{1,5000}/gu;
 const maxLinesBeforeCause = 100;
 
 /** Reads the end of a process's standard error. If no line looks like a cause, the last one is taken for it. */
-export function readLastWords(output: string): LastWords {
+export function parseErrorOutput(output: string): CrashReport {
   const lines = splitLines(output);
   if (lines.length === 0) return { cause: null, lines };
 
@@ -60,7 +60,7 @@ export function readLastWords(output: string): LastWords {
 }
 
 /** Reads the field `panic` of an answer. */
-export function readPanic(text: string): LastWords {
+export function readPanic(text: string): CrashReport {
   const lines = splitLines(text);
   if (lines.length === 0) return { cause: null, lines };
   if (!lines[0]!.startsWith("Traceback ")) return { ...readCause(lines, 0), lines };
@@ -83,11 +83,14 @@ const splitLines = (text: string): string[] =>
     .filter((line) => line.trim() !== "")
     .flatMap((line) => escapeUntrustedText(line.replaceAll("\t", "    ")).match(linePart)!);
 
-function readCause(lines: readonly string[], position: number): Omit<LastWords, "lines"> {
+function readCause(lines: readonly string[], position: number): Omit<CrashReport, "lines"> {
   const line = lines[position]!.replace(collectorPhase, "");
   const next = lines[position + 1] ?? "";
   // Rust puts the message on the next line.
   const isContinued = line.endsWith(":") && locateFrameNames(next).length === 0;
   const cause = toPlainLine(isContinued ? `${line} ${next}` : line);
-  return { cause, place: placelessCause.test(cause) ? undefined : findPlace(lines, position) };
+  return {
+    cause,
+    place: placelessCause.test(cause) ? undefined : findPanicLocation(lines, position),
+  };
 }

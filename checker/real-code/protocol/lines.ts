@@ -7,11 +7,11 @@ import { truncate } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { cutBodies } from "./bodies.ts";
 import {
-  answerSchema,
+  responseSchema,
   helloSchema,
   protocolVersion,
-  resetAnswerSchema,
-  type AdapterAnswer,
+  resetResponseSchema,
+  type AdapterResponse,
   type Command,
 } from "./schema.ts";
 
@@ -33,12 +33,12 @@ export function formatCommand(
  *
  * @throws UsageError if the line is no such answer.
  */
-export function parseAnswer(line: string, command: Command): object {
+export function parseResponse(line: string, command: Command): object {
   let answer: unknown;
   try {
     answer = JSON.parse(line);
   } catch {
-    throw createAnswerError(
+    throw createResponseError(
       command,
       `expected one line of JSON, got ${quoteLine(line)}. Write all other output to standard error.`,
     );
@@ -47,13 +47,13 @@ export function parseAnswer(line: string, command: Command): object {
   if (hasPanic(answer) && command.op !== "hello") return { panic: answer.panic };
 
   const problem = findSchemaError(selectSchema(command), answer);
-  if (problem !== null) throw createAnswerError(command, `${problem} ${advise(command, line)}`);
+  if (problem !== null) throw createResponseError(command, `${problem} ${advise(command, line)}`);
   return answer as object;
 }
 
 /** Like `parseAnswer`, for a command to a member. Each `body` is left as the text that the adapter wrote. */
-export function parseMemberAnswer(line: string, command: Command): AdapterAnswer {
-  const answer = parseAnswer(line, command) as AdapterAnswer;
+export function parseMemberResponse(line: string, command: Command): AdapterResponse {
+  const answer = parseResponse(line, command) as AdapterResponse;
   const { sent } = answer;
   if (sent?.length)
     cutBodies(line, sent).forEach((body, i) => ((sent[i] as { body: unknown }).body = body));
@@ -77,11 +77,11 @@ function advise({ op }: Command, line: string): string {
 
 function selectSchema({ op }: Command): object {
   if (op === "hello") return helloSchema;
-  return op === "reset" ? resetAnswerSchema : answerSchema;
+  return op === "reset" ? resetResponseSchema : responseSchema;
 }
 
 /** Words a fault of the adapter, as in: the adapter's answer to "tick" at member 2: term: expected … */
-export function createAnswerError({ op, member }: Command, problem: string): UsageError {
+export function createResponseError({ op, member }: Command, problem: string): UsageError {
   const place = op === "hello" || op === "reset" ? "" : ` at member ${member}`;
   return new UsageError(`the adapter's answer to "${op}"${place}: ${problem}`);
 }

@@ -14,7 +14,7 @@ import { range } from "es-toolkit";
 import { LimitReachedError, type Limits } from "#checker/core/explore/limits.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { hideArguments } from "./hide-arguments.ts";
-import { formatCommand, helloCommand, isPanicLine, parseAnswer } from "./lines.ts";
+import { formatCommand, helloCommand, isPanicLine, parseResponse } from "./lines.ts";
 import { AdapterProcess, ExitAfterPanic } from "./process.ts";
 import type { Command, Hello } from "./schema.ts";
 
@@ -36,14 +36,14 @@ const startFactor = 6;
 const watchIntervalMs = 50;
 
 /** More lanes save no time, and delay what one run learns from another. */
-export const maxLanes = 64;
+export const maxClusterSlots = 64;
 
 interface Request {
   readonly commands: readonly Command[];
   readonly resolve: (lines: readonly string[]) => void;
 }
 
-export class Lane {
+export class ClusterSlot {
   /** The process that hosts the current run, or null if the lane is idle. */
   process: AdapterProcess | null = null;
   request: Request | null = null;
@@ -70,17 +70,17 @@ export class Lane {
 /** The commands that one process has got from one shift. */
 interface Exchange {
   readonly process: AdapterProcess;
-  readonly lanes: readonly Lane[];
+  readonly lanes: readonly ClusterSlot[];
   readonly answers: Promise<string[]>;
 }
 
 interface Shift {
-  readonly lanes: readonly Lane[];
+  readonly lanes: readonly ClusterSlot[];
   exchanges: readonly Exchange[];
 }
 
 /** Begins a run in an idle lane, or returns null if there is none to begin now. */
-export type RunStarter = (lane: Lane, busyLanes: number) => Promise<void> | null;
+export type RunStarter = (lane: ClusterSlot, busyLanes: number) => Promise<void> | null;
 
 export class AdapterPool {
   /** Whether it has waited for a debugger. */
@@ -100,7 +100,7 @@ export class AdapterPool {
     const process = this.#startProcess(0);
     const [line] = await process.greeting;
     if (line === undefined) throw process.end!;
-    return parseAnswer(line, helloCommand) as Hello;
+    return parseResponse(line, helloCommand) as Hello;
   }
 
   /**
@@ -111,7 +111,7 @@ export class AdapterPool {
    */
   async serve(laneCount: number, processCount: number, start: RunStarter): Promise<void> {
     const lanes = range(laneCount).map(
-      (i) => new Lane(i % processCount, Math.floor(i / processCount)),
+      (i) => new ClusterSlot(i % processCount, Math.floor(i / processCount)),
     );
     // With an even number of processes, each then serves one shift, and gets batches of twice the size.
     const shifts = [0, 1].map((parity): Shift => ({
@@ -162,7 +162,7 @@ export class AdapterPool {
     return isActive;
   }
 
-  #settle(lane: Lane): void {
+  #settle(lane: ClusterSlot): void {
     const { lines, request, process } = lane;
     for (const line of lines) this.options.onTraffic?.(line, "answer");
 
@@ -174,7 +174,7 @@ export class AdapterPool {
     lane.request = null;
   }
 
-  #startRun(lane: Lane, start: RunStarter): boolean {
+  #startRun(lane: ClusterSlot, start: RunStarter): boolean {
     const run = start(lane, this.#busyLanes);
     if (run === null) return false;
 
@@ -195,8 +195,8 @@ export class AdapterPool {
     return true;
   }
 
-  #send(lanes: readonly Lane[]): Exchange[] {
-    const lanesByProcess = new Map<AdapterProcess, Lane[]>();
+  #send(lanes: readonly ClusterSlot[]): Exchange[] {
+    const lanesByProcess = new Map<AdapterProcess, ClusterSlot[]>();
     for (const lane of lanes) {
       if (lane.process === null) continue;
       lanesByProcess.getOrInsert(lane.process, []).push(lane);

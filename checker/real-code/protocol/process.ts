@@ -7,19 +7,19 @@ import { attempt, noop } from "es-toolkit";
 
 import { UsageError } from "#traces/util/usage-error.ts";
 import { hideArguments } from "./hide-arguments.ts";
-import { excerptLines, readLastWords, type LastWords } from "./error-output.ts";
+import { excerptLines, parseErrorOutput, type CrashReport } from "./error-output.ts";
 import { formatCommand, helloCommand, isPanicLine, quoteLine } from "./lines.ts";
 import { spawnGroup } from "./process-group.ts";
 
 /** The process has ended or hangs. The library may be to blame, so this is a finding and no usage error. */
-export class AdapterDeath extends Error {
+export class AdapterCrash extends Error {
   /** @param how - A predicate, such as "exited with code 2". */
   constructor(
     how: string,
     readonly isHang: boolean,
-    readonly lastWords: LastWords,
+    readonly lastWords: CrashReport,
     /** The same before the command's arguments were hidden in them. They must not be saved. */
-    readonly rawLastWords: LastWords,
+    readonly rawLastWords: CrashReport,
   ) {
     super(`the adapter ${how}`);
   }
@@ -181,7 +181,12 @@ export class AdapterProcess {
   #explainEnd(how: string, isHang: boolean): Error {
     if (this.answered > 0) {
       const shown = hideArguments(this.#errorOutput, this.command);
-      return new AdapterDeath(how, isHang, readLastWords(shown), readLastWords(this.#errorOutput));
+      return new AdapterCrash(
+        how,
+        isHang,
+        parseErrorOutput(shown),
+        parseErrorOutput(this.#errorOutput),
+      );
     }
 
     const { hasSibling } = this.options;
@@ -192,7 +197,7 @@ export class AdapterProcess {
     if (hasSibling) sentences.push("If it holds a lock or a port, use --jobs 1.");
     else if (isHang) sentences.push("It must end each answer with a newline, and flush it.");
 
-    const { cause, lines } = readLastWords(this.#errorOutput);
+    const { cause, lines } = parseErrorOutput(this.#errorOutput);
     if (cause === null) return new UsageError(sentences.join(" "));
     const excerpt = excerptLines(lines, cause, maxLinesInError).map((line) => `  ${line}`);
     return new UsageError(`${sentences.join(" ")} It wrote:`, ...excerpt);

@@ -170,14 +170,14 @@ const panicField = optional(
   "The text of what the library has thrown. Such an answer needs no other field",
 );
 
-export const resetAnswerSchema = Type.Object({
+export const resetResponseSchema = Type.Object({
   note: optional(
     textSchema,
     "The options of the library, which you choose from `seed`. Make its limits tiny in half of the runs, such as one entry in an append",
   ),
   panic: panicField,
 });
-export type ResetAnswer = InferReadonly<typeof resetAnswerSchema>;
+export type ResetResponse = InferReadonly<typeof resetResponseSchema>;
 
 export const sentSchema = Type.Object({
   to: field(memberSchema, "The receiver"),
@@ -210,7 +210,7 @@ const readSchema = Type.Array(integerSchema, {
   description: "a pair [id, length]",
 });
 
-export const answerSchema = Type.Object({
+export const responseSchema = Type.Object({
   sent: field(
     orNull(Type.Array(sentSchema)),
     "The messages that it has sent since its last answer. The reply to a call is a message too. Deliver a member's messages to itself on your own",
@@ -270,9 +270,9 @@ export const answerSchema = Type.Object({
   note: optional(textSchema, "Anything else about its state, such as what its storage holds"),
   panic: panicField,
 });
-export type AdapterAnswer = InferReadonly<typeof answerSchema>;
+export type AdapterResponse = InferReadonly<typeof responseSchema>;
 /** All that a member says, apart from its messages. */
-export type MemberReport = Omit<AdapterAnswer, "sent">;
+export type MemberReport = Omit<AdapterResponse, "sent">;
 
 /** The published form, traces/schema/adapter.json. A line must match one of its definitions. */
 export const protocolSchema = {
@@ -288,8 +288,8 @@ export const protocolSchema = {
         .join("\n"),
     },
     helloAnswer: helloSchema,
-    resetAnswer: { ...resetAnswerSchema, additionalProperties: false },
-    answer: answerSchema,
+    resetAnswer: { ...resetResponseSchema, additionalProperties: false },
+    answer: responseSchema,
     panicAnswer: Type.Object({ panic: Type.String({ minLength: 1 }) }),
   },
   anyOf: ["command", "helloAnswer", "resetAnswer", "answer", "panicAnswer"].map((name) => ({

@@ -41,7 +41,7 @@ export const locateFrameNames = (text: string): [number, number][] =>
  *
  * @param position - The index of the line that names the cause. Earlier stacks are the library's log.
  */
-export function findPlace(lines: readonly string[], position: number): string | undefined {
+export function findPanicLocation(lines: readonly string[], position: number): string | undefined {
   const heading = lines.slice(0, position).findLast((line) => /^\S/.test(line));
   // Java tells the error that was thrown first after those that wrap it.
   const root = lines.findLastIndex((line) => line.startsWith("Caused by: "));

@@ -31,7 +31,7 @@ const rareTypeShare = 0.01;
 const errands: Partial<Record<StepOp, number>> = { read: 1, add: 2, remove: 2, transfer: 3 };
 const errandClasses = 4;
 
-export class Guide {
+export class CoverageMap {
   /** How many recoveries have begun in each shape of cluster (see endings.ts). */
   readonly recoveries = new Map<string, number>();
 

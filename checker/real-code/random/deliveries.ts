@@ -4,7 +4,7 @@ import { uniq, uniqBy } from "es-toolkit";
 
 import type { RunMessage } from "#checker/real-code/run/network.ts";
 import type { Run } from "#checker/real-code/run/run.ts";
-import { rarely, sometimes, usually } from "#checker/core/random.ts";
+import { lowChancePercent, evenChancePercent, highChancePercent } from "#checker/core/random.ts";
 import type { Nemesis } from "./nemesis.ts";
 import { isRequestName } from "./fault-mix.ts";
 import { submitRequest } from "./requests.ts";
@@ -27,8 +27,8 @@ export async function flush(
     const message = pickNext(nemesis, passes);
     if (message === undefined) return;
     await nemesis.deliver(message);
-    if (owesAnswer(nemesis, message)) await nemesis.act("tick", message.to, 1);
-    if (await nemesis.chase()) return;
+    if (owesAnswer(nemesis, message)) await nemesis.takeStep("tick", message.to, 1);
+    if (await nemesis.followUp()) return;
   }
 }
 
@@ -46,8 +46,8 @@ function owesAnswer(nemesis: Nemesis, message: RunMessage): boolean {
 }
 
 /** Like `flush`, but with the faults of the run's profile. */
-export async function spread(nemesis: Nemesis, group: readonly number[]): Promise<void> {
-  const { random, profile } = nemesis;
+export async function propagate(nemesis: Nemesis, group: readonly number[]): Promise<void> {
+  const { random, faultMix: profile } = nemesis;
   const { maxDeliveries, isBlocked } = drawObstacle(nemesis, group);
   const isWithin = selectWithin(group);
   const delayed: RunMessage[] = [];
@@ -58,19 +58,19 @@ export async function spread(nemesis: Nemesis, group: readonly number[]): Promis
     const message = pickNext(nemesis, passes);
     if (message === undefined) return;
     // Handlers of rare messages are the least tested, above all with one that arrives late.
-    const isRare = nemesis.guide.hasRareType(message);
-    if (random.happens(isRare ? 2 * profile.delay : profile.delay)) {
+    const isRare = nemesis.coverage.hasRareType(message);
+    if (random.chance(isRare ? 2 * profile.delay : profile.delay)) {
       delayed.push(message);
       continue;
     }
-    if (isRare && random.happens(profile.stall)) {
+    if (isRare && random.chance(profile.stall)) {
       await deliverDuringStall(nemesis, message.to);
       continue;
     }
     await nemesis.deliver(message);
-    if (owesAnswer(nemesis, message) && random.happens(usually))
-      await nemesis.act("tick", message.to, 1);
-    if (await nemesis.chase()) return;
+    if (owesAnswer(nemesis, message) && random.chance(highChancePercent))
+      await nemesis.takeStep("tick", message.to, 1);
+    if (await nemesis.followUp()) return;
     await disturb(nemesis, message);
   }
 }
@@ -78,27 +78,27 @@ export async function spread(nemesis: Nemesis, group: readonly number[]): Promis
 /** Lets a member handle the messages that wait for it, and perhaps a timeout, before it can store the effect of the first. */
 export async function deliverDuringStall(nemesis: Nemesis, member: number): Promise<void> {
   const { run, random } = nemesis;
-  if (!run.stalled.has(member)) await nemesis.act("stall", member);
+  if (!run.stalled.has(member)) await nemesis.takeStep("stall", member);
   const waiting = run.network.inFlight.filter(({ to }) => to === member);
   for (const message of nemesis.isStream
     ? waiting.slice(0, maxBacklog)
     : waiting.slice(-maxBacklog))
     await nemesis.deliver(message);
-  if (random.happens(rarely)) await nemesis.act("timeout", member);
-  await nemesis.act("sync", member);
+  if (random.chance(lowChancePercent)) await nemesis.takeStep("timeout", member);
+  await nemesis.takeStep("sync", member);
 }
 
 /** Spreads a move, and then gives its member a few heartbeats if it leads. */
-export async function spreadAndPump(
+export async function propagateWithHeartbeats(
   nemesis: Nemesis,
   member: number,
   group: readonly number[],
 ): Promise<void> {
-  await spread(nemesis, group);
+  await propagate(nemesis, group);
   for (let left = 3; left > 0; left -= 1) {
-    if (!nemesis.isLeader(member) || !nemesis.random.happens(nemesis.profile.pump)) return;
-    await nemesis.act("timeout", member);
-    await spread(nemesis, group);
+    if (!nemesis.isLeader(member) || !nemesis.random.chance(nemesis.faultMix.pump)) return;
+    await nemesis.takeStep("timeout", member);
+    await propagate(nemesis, group);
   }
 }
 
@@ -109,12 +109,12 @@ const selectWithin =
 
 /** Picks the next message of this move that passes. */
 function pickNext(nemesis: Nemesis, passes: DeliveryFilter): RunMessage | undefined {
-  const { run, random, profile, moveStart, isStream } = nemesis;
+  const { run, random, faultMix: profile, actionStart: moveStart, isStream } = nemesis;
   const { inFlight } = run.network;
   // Most messages in flight are delayed ones, which all come before those of this move.
   const start = isStream ? 0 : inFlight.findLastIndex(({ cause }) => cause < moveStart) + 1;
   const current = inFlight.slice(start);
-  if (!random.happens(profile.reorder)) return current.find(passes);
+  if (!random.chance(profile.reorder)) return current.find(passes);
   const candidates = current.filter(passes);
   return candidates.length === 0 ? undefined : random.pick(candidates);
 }
@@ -127,19 +127,19 @@ export function watchCommits({ raft }: Run): () => boolean {
 
 /** An incomplete exchange lacks one type of message, ends with a commit, has a deaf member, or ends early. */
 function drawObstacle(
-  { run, random, profile, isStream }: Nemesis,
+  { run, random, faultMix: profile, isStream }: Nemesis,
   group: readonly number[],
 ): { maxDeliveries: number; isBlocked: DeliveryFilter } {
   const none = { maxDeliveries: maxDeliveriesPerMove, isBlocked: () => false };
-  if (!random.happens(profile.incomplete)) return none;
+  if (!random.chance(profile.incomplete)) return none;
 
   const recent = run.network.sent.slice(-30);
-  if (!isStream && recent.length > 0 && random.happens(sometimes)) {
+  if (!isStream && recent.length > 0 && random.chance(evenChancePercent)) {
     const blockedType = random.pick(recent).type;
     return { ...none, isBlocked: ({ type }) => type === blockedType };
   }
-  if (random.happens(rarely)) return { ...none, isBlocked: watchCommits(run) };
-  if (random.happens(rarely)) {
+  if (random.chance(lowChancePercent)) return { ...none, isBlocked: watchCommits(run) };
+  if (random.chance(lowChancePercent)) {
     const deaf = random.pick(group);
     return { ...none, isBlocked: ({ to }) => to === deaf };
   }
@@ -148,17 +148,18 @@ function drawObstacle(
 
 /** Adds faults right after a delivery, while its receiver is in the middle of something. */
 async function disturb(nemesis: Nemesis, message: RunMessage): Promise<void> {
-  const { run, random, profile } = nemesis;
+  const { run, random, faultMix: profile } = nemesis;
   const { to, from } = message;
   const hasAnswered = run.observations.at(-1)!.sent.length > 0 && !nemesis.isLeader(to);
-  if (hasAnswered && random.happens(profile.crash)) await nemesis.act("restart", to);
-  if (random.happens(profile.duplicate)) await nemesis.deliver(message);
+  if (hasAnswered && random.chance(profile.crash)) await nemesis.takeStep("restart", to);
+  if (random.chance(profile.duplicate)) await nemesis.deliver(message);
 
-  if (random.happens(profile.stale)) {
-    if (nemesis.may("random/rare") && random.happens(sometimes)) await deliverRare(nemesis);
+  if (random.chance(profile.stale)) {
+    if (nemesis.isEnabled("random/rare") && random.chance(evenChancePercent))
+      await deliverRare(nemesis);
     else await deliverOld(nemesis, to, 1, (old) => old.from === from);
   }
-  if (random.happens(profile.interrupt)) {
+  if (random.chance(profile.interrupt)) {
     const move = random.pick(profile.moves);
     if (isRequestName(move)) await submitRequest(nemesis, move, to);
   }
@@ -172,15 +173,15 @@ export async function deliverOld(
   passes: DeliveryFilter = () => true,
 ): Promise<void> {
   const { run, random } = nemesis;
-  if (!nemesis.may("late")) return;
+  if (!nemesis.isEnabled("late")) return;
   const { network } = run;
-  const withDuplicates = network.kind !== "any" || random.happens(sometimes);
+  const withDuplicates = network.kind !== "any" || random.chance(evenChancePercent);
   const pool = withDuplicates ? network.listDeliverable() : network.inFlight;
   let old = pool.filter((message) => message.to === member && passes(message));
   if (old.length === 0) return;
 
   // Each type is equally likely, so that heartbeats do not crowd out the rare messages.
-  if (random.happens(usually)) {
+  if (random.chance(highChancePercent)) {
     const type = random.pick(uniq(old.map((message) => message.type)));
     old = old.filter((message) => message.type === type);
   }
@@ -192,13 +193,13 @@ export async function deliverOld(
  * Delivers the latest old answers of each kind to a member, but none that would tell it of a later term. If it counts one
  * twice, or for a later request than the one that it answers, it believes in a quorum that it does not have.
  */
-export async function deliverOldAnswers(
+export async function deliverStaleReplies(
   nemesis: Nemesis,
   member: number,
   isDone: () => boolean,
   senders = nemesis.members,
 ): Promise<void> {
-  if (!nemesis.may("late")) return;
+  if (!nemesis.isEnabled("late")) return;
   const term = nemesis.termOf(member);
   const answers = nemesis.run.network
     .listDeliverable()
@@ -207,7 +208,7 @@ export async function deliverOldAnswers(
 
   const latest = uniqBy(
     answers.reverse(),
-    (each) => `${each.from} ${each.term} ${nemesis.guide.labelOf(each)}`,
+    (each) => `${each.from} ${each.term} ${nemesis.coverage.labelOf(each)}`,
   );
   for (const message of latest.slice(0, 12)) {
     if (isDone()) return;
@@ -217,7 +218,7 @@ export async function deliverOldAnswers(
 
 /** Delivers the message that the search has least often seen arrive in such a situation. */
 async function deliverRare(nemesis: Nemesis): Promise<RunMessage | undefined> {
-  const { run, random, guide } = nemesis;
+  const { run, random, coverage: guide } = nemesis;
   const all = run.network.listDeliverable();
   const share = maxRareCandidates / all.length;
   const candidates = all.filter((each) => guide.hasRareType(each) || random.drawFraction() < share);
@@ -226,10 +227,11 @@ async function deliverRare(nemesis: Nemesis): Promise<RunMessage | undefined> {
 
   // A restart makes a member forget what would have told it that the message is old.
   const mayRestart = !nemesis.isStream && !nemesis.isLeader(message.to);
-  if (mayRestart && random.happens(nemesis.profile.crash)) await nemesis.act("restart", message.to);
+  if (mayRestart && random.chance(nemesis.faultMix.crash))
+    await nemesis.takeStep("restart", message.to);
   // So does a snapshot, whose entries can no longer be compared.
-  const mayCompact = nemesis.profile.moves.includes("compact") && guide.hasRareType(message);
-  if (mayCompact && random.happens(sometimes)) await nemesis.act("compact", message.to);
+  const mayCompact = nemesis.faultMix.moves.includes("compact") && guide.hasRareType(message);
+  if (mayCompact && random.chance(evenChancePercent)) await nemesis.takeStep("compact", message.to);
   await nemesis.deliver(message);
   return message;
 }
@@ -239,38 +241,42 @@ export async function deliverRareMessages(nemesis: Nemesis): Promise<void> {
   const { random } = nemesis;
   for (let left = random.pick([1, 2, 4, 6]); left > 0; left -= 1) {
     const message = await deliverRare(nemesis);
-    if (message === undefined || (await nemesis.chase())) return;
+    if (message === undefined || (await nemesis.followUp())) return;
 
-    if (!nemesis.isStream && (left > 1 || random.happens(sometimes))) {
-      await followAnswers(nemesis, message.from);
-    } else if (random.happens(usually)) {
-      const others = random.happens(sometimes) ? [message.to] : nemesis.pickGroup(message.to);
-      await spread(nemesis, [message.from, ...others]);
+    if (!nemesis.isStream && (left > 1 || random.chance(evenChancePercent))) {
+      await followReplies(nemesis, message.from);
+    } else if (random.chance(highChancePercent)) {
+      const others = random.chance(evenChancePercent)
+        ? [message.to]
+        : nemesis.pickGroup(message.to);
+      await propagate(nemesis, [message.from, ...others]);
     }
   }
 }
 
 /** Follows one chain of answers to the last step, mostly with `peer`. All else that is sent on the way is delayed. */
-export async function followAnswers(nemesis: Nemesis, peer: number | undefined): Promise<void> {
+export async function followReplies(nemesis: Nemesis, peer: number | undefined): Promise<void> {
   const { run, random } = nemesis;
   for (let left = 1 + random.drawInteger(8); left > 0; left -= 1) {
     const answers = run.network.inFlight.filter(({ cause }) => cause === run.nextStepId - 1);
     if (answers.length === 0) return;
-    const toPeer = random.happens(usually) ? answers.find(({ to }) => to === peer) : undefined;
+    const toPeer = random.chance(highChancePercent)
+      ? answers.find(({ to }) => to === peer)
+      : undefined;
     const message = toPeer ?? random.pick(answers);
 
     // The leader may get on with the others while this message travels.
     const ends = [message.from, message.to];
     const leader = ends.find((id) => nemesis.isLeader(id));
-    if (leader !== undefined && random.happens(rarely)) {
-      await nemesis.beginMove();
-      await nemesis.act("timeout", leader);
+    if (leader !== undefined && random.chance(lowChancePercent)) {
+      await nemesis.beginAction();
+      await nemesis.takeStep("timeout", leader);
       await flush(nemesis, [leader, ...run.members.filter((id) => !ends.includes(id))]);
       if (message.deliveries > 0) return;
     }
 
     await nemesis.deliver(message);
-    if (await nemesis.chase()) return;
+    if (await nemesis.followUp()) return;
     peer = message.from;
   }
 }
@@ -282,7 +288,7 @@ export async function passTime(
   ticks: number,
 ): Promise<void> {
   for (let left = ticks; left > 0; left -= 1) {
-    for (const id of group) await nemesis.act("tick", id, 1);
+    for (const id of group) await nemesis.takeStep("tick", id, 1);
     await flush(nemesis, group);
   }
 }

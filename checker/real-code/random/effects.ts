@@ -29,7 +29,7 @@ interface Past {
 /** An answer that changes its member. Unless it is to a tick or a delivery, it is enough that it sends something. */
 export interface Effect extends Pick<
   Observation,
-  "order" | "step" | "wasStalled" | "member" | "before" | "after"
+  "command" | "step" | "wasStalled" | "member" | "before" | "after"
 > {
   readonly past: Readonly<Past>;
   /** That of each member, by its ID. */
@@ -41,7 +41,7 @@ const maxTransferTicks = 2;
 
 const isWin = ({ before, after }: Effect): boolean =>
   after.isLeader && (!before.isLeader || after.term !== before.term);
-const isRestart = ({ order, step }: Effect): boolean => order.op === "restart" && step > 0;
+const isRestart = ({ command: order, step }: Effect): boolean => order.op === "restart" && step > 0;
 
 function movesLogStart(effect: Effect): boolean {
   const [old, now] = [effect.past.log, effect.after.log];
@@ -52,7 +52,7 @@ function movesLogStart(effect: Effect): boolean {
 function installsSnapshot(effect: Effect): boolean {
   if (!movesLogStart(effect)) return false;
   const { first, terms } = effect.after.log!;
-  return reportedTermAt(effect.past.log!, first) !== terms[0] && effect.order.op !== "compact";
+  return reportedTermAt(effect.past.log!, first) !== terms[0] && effect.command.op !== "compact";
 }
 
 const countVoters = ({ voters }: MemberState): number | undefined => voters?.length;
@@ -68,8 +68,9 @@ export const exerciseTests = {
     before.isLeader && countVoters(after) !== countVoters(before),
   learners: ({ before, after }) => before.isLeader && countLearners(after) > countLearners(before),
   transfers: (effect) => isWin(effect) && effect.past.transferTicks > 0,
-  stalls: ({ order, past }) => past.hasSilentStall && ["sync", "finish"].includes(order.op),
-  jobs: ({ order }) => order.op === "finish" || order.op === "fail",
+  stalls: ({ command: order, past }) =>
+    past.hasSilentStall && ["sync", "finish"].includes(order.op),
+  jobs: ({ command: order }) => order.op === "finish" || order.op === "fail",
 } satisfies Record<string, (effect: Effect) => boolean>;
 
 interface RiskySituation {
@@ -122,13 +123,13 @@ export const riskySituations: readonly RiskySituation[] = [
     name: "a job that ends before an older one",
     needs: ["finish"],
     isLocal: true,
-    test: ({ order, before }) => order.op === "finish" && order.arg !== before.jobs[0]?.id,
+    test: ({ command: order, before }) => order.op === "finish" && order.arg !== before.jobs[0]?.id,
   },
   {
     name: "a job that fails",
     needs: ["fail"],
     isLocal: true,
-    test: ({ order }) => order.op === "fail",
+    test: ({ command: order }) => order.op === "fail",
   },
   {
     name: "a learner that is promoted",
@@ -165,11 +166,11 @@ export function visitEffects(
     transferTicks: 0,
   }));
   for (const observation of observations) {
-    const { order, step, wasStalled, member, before, after, sent } = observation;
+    const { command: order, step, wasStalled, member, before, after, sent } = observation;
     const past = pasts[member]!;
     const isRoutine = order.op === "tick" || order.op === "deliver";
     if (after !== before || (sent.length > 0 && !isRoutine)) {
-      visit({ order, step, wasStalled, member, before, after, past, pasts });
+      visit({ command: order, step, wasStalled, member, before, after, past, pasts });
       if (order.op === "finish") past.hasSilentStall = false;
     }
 

@@ -7,7 +7,7 @@ import type { JobKind } from "#checker/real-code/protocol/schema.ts";
 import type { Run } from "#checker/real-code/run/run.ts";
 import type { Setup } from "#checker/real-code/run/schedule.ts";
 import type { Random } from "#checker/core/random.ts";
-import type { Ingredient, Permission } from "./features.ts";
+import type { SearchFeature, FeatureCheck } from "./features.ts";
 
 /** The moves that are one step at one member, with the weights from which a run draws each one's share. */
 const requestWeights = {
@@ -39,14 +39,15 @@ const moveWeights = {
 export type RequestName = keyof typeof requestWeights;
 export const changeNames = ["add", "addLearner", "demote", "remove"] as const;
 export type ChangeName = (typeof changeNames)[number];
-export type MoveName = keyof typeof moveWeights;
+export type ActionName = keyof typeof moveWeights;
 
-const moveNames = Object.keys(moveWeights) as MoveName[];
+const moveNames = Object.keys(moveWeights) as ActionName[];
 export const requestNames = Object.keys(requestWeights) as RequestName[];
-export const isRequestName = (move: MoveName): move is RequestName => move in requestWeights;
-const isChange = (move: MoveName): move is ChangeName => changeNames.some((name) => name === move);
+export const isRequestName = (move: ActionName): move is RequestName => move in requestWeights;
+const isChange = (move: ActionName): move is ChangeName =>
+  changeNames.some((name) => name === move);
 
-const needs: Partial<Record<MoveName, Ingredient>> = {
+const needs: Partial<Record<ActionName, SearchFeature>> = {
   restart: "restart",
   read: "read",
   compact: "compact",
@@ -60,13 +61,13 @@ const needs: Partial<Record<MoveName, Ingredient>> = {
   straggler: "late",
 };
 
-export const mayMove = (may: Permission, move: MoveName): boolean =>
+export const isActionEnabled = (may: FeatureCheck, move: ActionName): boolean =>
   may(`random/${move}`) && may(needs[move] ?? "random");
 
 /** All numbers are probabilities in percent. */
-export interface Profile {
+export interface FaultMix {
   /** Each move appears as often as its weight says. */
-  readonly moves: readonly MoveName[];
+  readonly moves: readonly ActionName[];
   /** The jobs that wait at a stalled member. The others end at once. */
   readonly slowJobs: readonly JobKind[];
   /** That a member is stalled from the start, and that a job which ends is one that fails. */
@@ -97,7 +98,7 @@ export interface Profile {
 }
 
 /** Does no harm by chance. */
-export const calmProfile: Profile = {
+export const faultFreeMix: FaultMix = {
   moves: ["propose"],
   slowJobs: [],
   slowMember: 0,
@@ -133,11 +134,15 @@ const slowJobChoices: readonly (readonly JobKind[])[] = [
 const changesMembers = ({ members, voters, seed }: Setup): boolean =>
   members > voters || seed < 2 ** 29;
 
-export function drawProfile(random: Random, { setup, options }: Run, may: Permission): Profile {
+export function chooseFaultMix(
+  random: Random,
+  { setup, options }: Run,
+  may: FeatureCheck,
+): FaultMix {
   const { network } = options.hello;
-  const moves: MoveName[] = [];
+  const moves: ActionName[] = [];
   for (const move of moveNames) {
-    if (!mayMove(may, move) || (isChange(move) && !changesMembers(setup))) continue;
+    if (!isActionEnabled(may, move) || (isChange(move) && !changesMembers(setup))) continue;
     for (let left = random.pick(moveWeights[move]); left > 0; left -= 1) moves.push(move);
   }
 

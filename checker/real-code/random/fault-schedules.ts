@@ -5,20 +5,20 @@
 
 import { difference } from "es-toolkit";
 
-import { rarely, sometimes, usually } from "#checker/core/random.ts";
-import { chaseRead, readAtOldLeader, write } from "./follow-ups.ts";
+import { lowChancePercent, evenChancePercent, highChancePercent } from "#checker/core/random.ts";
+import { followUpWithRead, readAtOldLeader, write } from "./follow-ups.ts";
 import {
   deliverDuringStall,
   deliverOld,
-  deliverOldAnswers,
+  deliverStaleReplies,
   flush,
-  followAnswers,
+  followReplies,
   passTime,
-  spread,
+  propagate,
   watchCommits,
   type DeliveryFilter,
 } from "./deliveries.ts";
-import { addShadow, runElection, prepare, raiseTerm, tellTerm } from "./elections.ts";
+import { addDelayedCandidate, runElection, prepare, raiseTerm, tellTerm } from "./elections.ts";
 import type { Nemesis } from "./nemesis.ts";
 import type { RequestName } from "./fault-mix.ts";
 import { drawRequest, submitRequest } from "./requests.ts";
@@ -30,7 +30,7 @@ const followedUpPercent = 35;
  * The move "usurp": a leader is replaced behind its back, in the middle of a request whose answers are delayed.
  * It then gets another request, and those answers, and may be elected again.
  */
-export async function usurp(nemesis: Nemesis, leader: number): Promise<void> {
+export async function createStaleLeader(nemesis: Nemesis, leader: number): Promise<void> {
   const { random } = nemesis;
   await write(nemesis, [leader, ...nemesis.pickGroup(leader)]);
   await flush(nemesis, nemesis.pickGroup(leader));
@@ -44,25 +44,26 @@ export async function usurp(nemesis: Nemesis, leader: number): Promise<void> {
   if (interrupted === "add" || interrupted === "remove")
     await submitRequest(
       nemesis,
-      random.happens(usually) ? interrupted : drawRequest(nemesis, ["add", "remove"]),
+      random.chance(highChancePercent) ? interrupted : drawRequest(nemesis, ["add", "remove"]),
       voters[0]!,
     );
   await serveClient(nemesis, voters);
   if (!nemesis.isLeader(leader)) return;
 
-  await nemesis.beginMove();
-  if (nemesis.may("read") && random.happens(usually)) {
+  await nemesis.beginAction();
+  if (nemesis.isEnabled("read") && random.chance(highChancePercent)) {
     await readAtOldLeader(nemesis, leader);
   } else {
     await submitRequest(nemesis, "propose", leader);
-    await deliverOldAnswers(nemesis, leader, () => false);
+    await deliverStaleReplies(nemesis, leader, () => false);
   }
-  if (random.happens(usually)) await reelect(nemesis, leader, voters[0]!);
+  if (random.chance(highChancePercent)) await reelect(nemesis, leader, voters[0]!);
 }
 
 /** Lets a client see what the first member of a group, a new leader, has committed. */
 async function serveClient(nemesis: Nemesis, group: readonly number[]): Promise<void> {
-  if (!nemesis.may("read") || nemesis.random.happens(sometimes)) return write(nemesis, group);
+  if (!nemesis.isEnabled("read") || nemesis.random.chance(evenChancePercent))
+    return write(nemesis, group);
   await submitRequest(nemesis, "read", group[0]!);
   await flush(nemesis, group);
 }
@@ -76,30 +77,30 @@ async function reelect(nemesis: Nemesis, leader: number, successor: number): Pro
     await nemesis.deliver(next);
   }
   const voters = nemesis.pickQuorum(leader, (id) => nemesis.isAhead(id, leader));
-  if (await runElection(nemesis, leader, voters, 3)) await chaseRead(nemesis, 100);
+  if (await runElection(nemesis, leader, voters, 3)) await followUpWithRead(nemesis, 100);
 }
 
 /**
  * The move "comeback": a leader's entries reach only a minority, a rival overwrites them, and the first leader is
  * elected again. Whatever it remembers of that minority, or now hears from it, is about other entries.
  */
-export async function comeBack(nemesis: Nemesis, leader: number): Promise<void> {
+export async function reelectFormerLeader(nemesis: Nemesis, leader: number): Promise<void> {
   const { random } = nemesis;
   await catchUp(nemesis, leader);
   await leaveReadOpen(nemesis, leader);
   const minority = nemesis.pickQuorum(leader).slice(0, -1);
   for (let left = random.pick([1, 2, 3]); left > 0; left -= 1) {
     await requestWithoutAnswers(nemesis, "propose", leader, minority);
-    if (random.happens(sometimes)) await flush(nemesis, minority);
+    if (random.chance(evenChancePercent)) await flush(nemesis, minority);
   }
 
   const voters = await electRival(nemesis, minority);
   if (voters === null) return;
   const rival = voters[0]!;
-  const reached = random.happens(sometimes) ? [rival, leader] : [...voters, leader];
+  const reached = random.chance(evenChancePercent) ? [rival, leader] : [...voters, leader];
   await flush(nemesis, reached);
-  if (nemesis.isLeader(leader) || random.happens(sometimes)) {
-    await nemesis.act("timeout", rival);
+  if (nemesis.isLeader(leader) || random.chance(evenChancePercent)) {
+    await nemesis.takeStep("timeout", rival);
     await flush(nemesis, reached);
   }
 
@@ -109,49 +110,55 @@ export async function comeBack(nemesis: Nemesis, leader: number): Promise<void> 
   );
   await prepare(nemesis, leader);
   if (!(await runElection(nemesis, leader, quorum, 3))) return;
-  if (random.happens(sometimes)) await submitRequest(nemesis, "propose", leader);
-  await flush(nemesis, random.happens(sometimes) ? quorum : quorum.slice(0, -1));
+  if (random.chance(evenChancePercent)) await submitRequest(nemesis, "propose", leader);
+  await flush(nemesis, random.chance(evenChancePercent) ? quorum : quorum.slice(0, -1));
 
-  await deliverOldAnswers(nemesis, leader, () => false, minority.length > 1 ? minority : undefined);
-  await nemesis.chase();
-  await nemesis.beginMove();
-  await nemesis.act("timeout", leader);
-  await spread(nemesis, [leader, ...minority]);
+  await deliverStaleReplies(
+    nemesis,
+    leader,
+    () => false,
+    minority.length > 1 ? minority : undefined,
+  );
+  await nemesis.followUp();
+  await nemesis.beginAction();
+  await nemesis.takeStep("timeout", leader);
+  await propagate(nemesis, [leader, ...minority]);
 }
 
 /**
  * The move "interlude": a rival's entries reach only a minority, and the first leader is elected again. Before it
  * has repaired the rival's log, messages from its first term arrive there, and their answers look current.
  */
-export async function playInterlude(nemesis: Nemesis, leader: number): Promise<void> {
+export async function deliverStaleTermAppends(nemesis: Nemesis, leader: number): Promise<void> {
   const { random } = nemesis;
   await catchUp(nemesis, leader);
   await requestWithoutAnswers(nemesis, "propose", leader, nemesis.members);
-  if (random.happens(sometimes)) await flush(nemesis, nemesis.members);
+  if (random.chance(evenChancePercent)) await flush(nemesis, nemesis.members);
   const firstTerm = nemesis.termOf(leader);
 
   const rival = (await electRival(nemesis, [leader]))?.[0];
   if (rival === undefined) return;
-  if (random.happens(sometimes)) await submitRequest(nemesis, "propose", rival);
+  if (random.chance(evenChancePercent)) await submitRequest(nemesis, "propose", rival);
 
   // A leader that has restarted may know of fewer commits than its followers.
-  if (nemesis.may("restart") && random.happens(sometimes)) await nemesis.act("restart", leader);
+  if (nemesis.isEnabled("restart") && random.chance(evenChancePercent))
+    await nemesis.takeStep("restart", leader);
   await prepare(nemesis, leader);
   const quorum = nemesis.pickQuorum(leader, (id) => nemesis.isAhead(id, leader));
   if (!(await runElection(nemesis, leader, quorum, 3))) return;
-  if (random.happens(sometimes)) await submitRequest(nemesis, "propose", leader);
+  if (random.chance(evenChancePercent)) await submitRequest(nemesis, "propose", leader);
   await tellTerm(nemesis, rival);
 
-  await nemesis.beginMove();
+  await nemesis.beginAction();
   for (let left = nemesis.isStream ? 0 : random.pick([1, 2]); left > 0; left -= 1) {
     await deliverOld(nemesis, rival, 1, ({ from, term }) => from === leader && term === firstTerm);
-    await followAnswers(nemesis, leader);
+    await followReplies(nemesis, leader);
   }
   // The leader may commit with the others, and then turns to the rival again.
-  if (random.happens(sometimes)) await nemesis.beginMove();
+  if (random.chance(evenChancePercent)) await nemesis.beginAction();
   const others = difference(nemesis.members, [rival]);
   for (const group of [others, [leader, rival]]) {
-    await nemesis.act("timeout", leader);
+    await nemesis.takeStep("timeout", leader);
     await flush(nemesis, group);
   }
 }
@@ -168,13 +175,13 @@ async function electRival(nemesis: Nemesis, avoided: readonly number[]): Promise
     (id) => avoided.includes(id) || nemesis.isAhead(id, rival),
   );
   await prepare(nemesis, rival);
-  await addShadow(nemesis, voters);
+  await addDelayedCandidate(nemesis, voters);
   return (await runElection(nemesis, rival, voters, 3)) ? voters : null;
 }
 
 /** A read changes no log, so any plot can have one whose answers are delayed. */
 async function leaveReadOpen(nemesis: Nemesis, leader: number): Promise<void> {
-  if (nemesis.profile.moves.includes("read") && nemesis.random.happens(sometimes))
+  if (nemesis.faultMix.moves.includes("read") && nemesis.random.chance(evenChancePercent))
     await requestWithoutAnswers(nemesis, "read", leader, nemesis.pickQuorum(leader));
 }
 
@@ -185,11 +192,11 @@ async function requestWithoutAnswers(
   member: number,
   group: readonly number[],
 ): Promise<void> {
-  await nemesis.beginMove();
+  await nemesis.beginAction();
   await submitRequest(nemesis, name, member);
   const outgoing = nemesis.run.network.inFlight.filter(
     ({ from, to, cause }) =>
-      from === member && group.includes(to) && (nemesis.isStream || cause >= nemesis.moveStart),
+      from === member && group.includes(to) && (nemesis.isStream || cause >= nemesis.actionStart),
   );
   for (const message of outgoing) await nemesis.deliver(message);
 }
@@ -198,7 +205,7 @@ async function requestWithoutAnswers(
  * The move "straggler": a follower is cut off in the middle of a request, and the others go on for a while. Then
  * the messages that were on their way to it or from it arrive after all.
  */
-export async function straggle(nemesis: Nemesis, leader: number): Promise<void> {
+export async function delayFollower(nemesis: Nemesis, leader: number): Promise<void> {
   const { run, random } = nemesis;
   const followers = run.votersOf(leader).filter((id) => id !== leader);
   if (followers.length < 2) return;
@@ -210,13 +217,14 @@ export async function straggle(nemesis: Nemesis, leader: number): Promise<void> 
 
   const isHeld: DeliveryFilter = ({ from, to, cause }) =>
     (from === straggler || to === straggler) && (cause >= start || nemesis.isStream);
-  if (!nemesis.isStream && random.happens(sometimes)) await overtake(nemesis, straggler, isHeld);
+  if (!nemesis.isStream && random.chance(evenChancePercent))
+    await overtake(nemesis, straggler, isHeld);
   // A member whose disk stalls handles several messages before it stores the effect of the first.
-  if (nemesis.profile.moves.includes("stall") && random.happens(sometimes))
-    await nemesis.act("stall", straggler);
+  if (nemesis.faultMix.moves.includes("stall") && random.chance(evenChancePercent))
+    await nemesis.takeStep("stall", straggler);
   await release(nemesis, isHeld);
   if (!run.stalled.has(straggler)) return;
-  await nemesis.act("sync", straggler);
+  await nemesis.takeStep("sync", straggler);
   await release(nemesis, isHeld);
 }
 
@@ -227,7 +235,7 @@ async function cutOffAmidRequest(
 ): Promise<void> {
   const { run, random } = nemesis;
   const name = drawRequest(nemesis, ["transfer", "read", "add", "remove"]);
-  if (name === "transfer") await nemesis.act(name, leader, straggler);
+  if (name === "transfer") await nemesis.takeStep(name, leader, straggler);
   else await submitRequest(nemesis, name, leader);
   const end = run.nextStepId + random.pick([0, 0, 0, 1, 2, 4]);
   await flush(nemesis, [leader, straggler], () => run.nextStepId >= end);
@@ -243,33 +251,34 @@ async function goOnWithout(
   lastRequest: RequestName,
 ): Promise<void> {
   const { run, random } = nemesis;
-  if (random.happens(rarely)) {
+  if (random.chance(lowChancePercent)) {
     await electRival(nemesis, [straggler]);
     return;
   }
 
   // The straggler may also stay in touch, so that only what is already on its way is late.
-  const staysInTouch = lastRequest !== "propose" && !nemesis.isStream && random.happens(sometimes);
-  if (staysInTouch) await nemesis.beginMove();
+  const staysInTouch =
+    lastRequest !== "propose" && !nemesis.isStream && random.chance(evenChancePercent);
+  if (staysInTouch) await nemesis.beginAction();
   const others = run.members.filter((id) => id !== straggler || staysInTouch);
 
   // A leader accepts no write until it has given up a transfer.
-  if (lastRequest === "transfer" || random.happens(rarely))
+  if (lastRequest === "transfer" || random.chance(lowChancePercent))
     await passTime(nemesis, others, Math.ceil(nemesis.electionTicks / 2) + 1);
   const name = drawRequest(nemesis, ["add", "remove"]);
   for (let left = name === "propose" ? 0 : random.pick([1, 2]); left > 0; left -= 1) {
     await flush(nemesis, others);
     await submitRequest(nemesis, name, leader);
   }
-  if (name === "propose" && (lastRequest !== "propose" || random.happens(sometimes)))
+  if (name === "propose" && (lastRequest !== "propose" || random.chance(evenChancePercent)))
     await submitRequest(nemesis, "propose", leader);
-  await flush(nemesis, others, random.happens(sometimes) ? watchCommits(run) : undefined);
+  await flush(nemesis, others, random.chance(evenChancePercent) ? watchCommits(run) : undefined);
   await compactLogs(nemesis, others);
 }
 
 async function compactLogs(nemesis: Nemesis, group: readonly number[]): Promise<void> {
-  for (const id of nemesis.may("compact") ? group : [])
-    if (nemesis.random.happens(nemesis.isLeader(id) ? usually : rarely))
+  for (const id of nemesis.isEnabled("compact") ? group : [])
+    if (nemesis.random.chance(nemesis.isLeader(id) ? highChancePercent : lowChancePercent))
       await submitRequest(nemesis, "compact", id);
 }
 
@@ -288,13 +297,13 @@ async function overtake(nemesis: Nemesis, member: number, isHeld: DeliveryFilter
 async function release(nemesis: Nemesis, isHeld: DeliveryFilter): Promise<void> {
   const { run, random } = nemesis;
   const inOrder = nemesis.isStream ? 100 : random.pick([0, 70, 100]);
-  const isEachFollowedUp = !nemesis.isStream && random.happens(followedUpPercent);
+  const isEachFollowedUp = !nemesis.isStream && random.chance(followedUpPercent);
   for (let left = random.pick([4, 12, 24]); left > 0; left -= 1) {
     const held = run.network.inFlight.filter(isHeld);
     if (held.length === 0) return;
-    nemesis.moveStart = run.nextStepId;
-    await nemesis.deliver(random.happens(inOrder) ? held[0]! : random.pick(held));
-    if (await nemesis.chase()) return;
+    nemesis.actionStart = run.nextStepId;
+    await nemesis.deliver(random.chance(inOrder) ? held[0]! : random.pick(held));
+    if (await nemesis.followUp()) return;
     if (isEachFollowedUp) await flush(nemesis, run.members);
   }
 }
@@ -303,15 +312,15 @@ async function release(nemesis: Nemesis, isHeld: DeliveryFilter): Promise<void> 
  * The move "backlog": a follower's disk stalls while it hears from its leader, and then from a rival or a successor.
  * It must judge the later messages by what it has not stored yet.
  */
-export async function pileUp(nemesis: Nemesis, leader: number): Promise<void> {
+export async function stallDiskAcrossElections(nemesis: Nemesis, leader: number): Promise<void> {
   const { run, random } = nemesis;
   const [follower, rival] = random.shuffle(run.votersOf(leader).filter((id) => id !== leader));
   if (follower === undefined || rival === undefined) return;
   await catchUp(nemesis, leader);
 
-  if (!nemesis.couldWin(rival, [leader, follower]) || random.happens(sometimes)) {
+  if (!nemesis.couldWin(rival, [leader, follower]) || random.chance(evenChancePercent)) {
     await submitRequest(nemesis, "propose", leader);
-    await nemesis.beginMove();
+    await nemesis.beginAction();
     await raiseTerm(nemesis, rival, [follower]);
   } else {
     await requestWithoutAnswers(nemesis, "propose", leader, [rival]);
@@ -320,12 +329,12 @@ export async function pileUp(nemesis: Nemesis, leader: number): Promise<void> {
   }
   const start = run.nextStepId;
   await deliverDuringStall(nemesis, follower);
-  nemesis.moveStart = start;
-  await spread(nemesis, run.members);
+  nemesis.actionStart = start;
+  await propagate(nemesis, run.members);
 }
 
 /** Lets all members hear from a leader, so that a plot begins with equal logs. */
 async function catchUp(nemesis: Nemesis, leader: number): Promise<void> {
-  await nemesis.act("timeout", leader);
+  await nemesis.takeStep("timeout", leader);
   await flush(nemesis, nemesis.members);
 }

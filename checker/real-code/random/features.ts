@@ -21,12 +21,12 @@ export const removableNames = [...Object.keys(removableParts), ...removableOps] 
  * "overtaking" lets a message pass an earlier one on its link, which a stream never does. The benchmark also leaves
  * out single moves of the random runs and faults of the sweep, to see what needs them.
  */
-export type Ingredient = RemovableName | "overtaking" | `random/${string}` | `sweep/${string}`;
+export type SearchFeature = RemovableName | "overtaking" | `random/${string}` | `sweep/${string}`;
 
-export type Permission = (name: Ingredient) => boolean;
+export type FeatureCheck = (name: SearchFeature) => boolean;
 
 /** Each of these is useless without the others that it names. A member may stop after a failed job. */
-const prerequisites: Partial<Record<Ingredient, readonly Ingredient[]>> = {
+const prerequisites: Partial<Record<SearchFeature, readonly SearchFeature[]>> = {
   rejoin: ["add", "remove"],
   overtaking: ["late"],
   "random/rare": ["late"],
@@ -35,10 +35,10 @@ const prerequisites: Partial<Record<Ingredient, readonly Ingredient[]>> = {
 };
 
 /** @throws UsageError if `without` names something that the adapter lacks anyway, or leaves nothing to do. */
-export function createPermission(
+export function createFeatureCheck(
   { ops, network }: Hello,
-  without: readonly Ingredient[],
-): Permission {
+  without: readonly SearchFeature[],
+): FeatureCheck {
   const lacking = optionalOps.filter((op) => !ops?.includes(op));
   const needless = lacking.find((op) => without.includes(op));
   if (needless !== undefined)
@@ -51,6 +51,6 @@ export function createPermission(
   const excluded = new Set([...without, ...lacking]);
   if (network === "stream") excluded.add("overtaking");
   for (const [name, needs] of Object.entries(prerequisites))
-    if (needs?.some((need) => excluded.has(need))) excluded.add(name as Ingredient);
+    if (needs?.some((need) => excluded.has(need))) excluded.add(name as SearchFeature);
   return (name) => !excluded.has(name);
 }

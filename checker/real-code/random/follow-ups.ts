@@ -7,8 +7,8 @@
 import { difference } from "es-toolkit";
 
 import { isSameSet } from "#checker/real-code/run/voter-checks.ts";
-import { rarely, sometimes } from "#checker/core/random.ts";
-import { deliverOldAnswers, flush, spread } from "./deliveries.ts";
+import { lowChancePercent, evenChancePercent } from "#checker/core/random.ts";
+import { deliverStaleReplies, flush, propagate } from "./deliveries.ts";
 import { runElection, prepare } from "./elections.ts";
 import type { Nemesis } from "./nemesis.ts";
 import { submitRequest } from "./requests.ts";
@@ -16,7 +16,7 @@ import { logEndOf } from "./coverage-keys.ts";
 
 const maxAttempts = 5;
 
-export class Chaser {
+export class FollowUps {
   #isChasing = false;
   #checkedCommands = 0;
   /** The states that were already chased. */
@@ -26,14 +26,14 @@ export class Chaser {
 
   /** Returns true if it has taken steps. */
   readonly chase = (): Promise<boolean> | boolean => {
-    if (this.#isChasing || !this.nemesis.may("random/chase")) return false;
+    if (this.#isChasing || !this.nemesis.isEnabled("random/chase")) return false;
     const pursuit = this.#hasNews()
       ? (this.#findSuspect() ?? this.#findWeakLeader() ?? this.#findSplit() ?? this.#findShadow())
       : null;
     if (pursuit === null) return false;
 
     this.#isChasing = true;
-    this.nemesis.ingredients.push("random/chase");
+    this.nemesis.usedFeatures.push("random/chase");
     return pursuit().then(() => {
       this.#isChasing = false;
       return true;
@@ -69,7 +69,7 @@ export class Chaser {
       // Without logs, every follower looks like that until it learns of the commit.
       const lacksEntry =
         log === undefined && run.raft.lastCommitted === null
-          ? applied.length < run.clients.chosen.length && random.happens(rarely / 4)
+          ? applied.length < run.clients.chosen.length && random.chance(lowChancePercent / 4)
           : run.raft.lacksCommitted(log);
       return lacksEntry && nemesis.couldWin(id);
     });
@@ -96,8 +96,8 @@ export class Chaser {
       return async () => {
         const voters = difference(members, informed);
         for (let left = maxAttempts; left > 0 && nemesis.termOf(rival) < term; left -= 1) {
-          if (nemesis.isLeader(rival) && nemesis.may("restart"))
-            await nemesis.act("restart", rival);
+          if (nemesis.isLeader(rival) && nemesis.isEnabled("restart"))
+            await nemesis.takeStep("restart", rival);
           await runElection(nemesis, rival, voters, 1);
         }
       };
@@ -108,11 +108,11 @@ export class Chaser {
   /** A voter has taken an unusual step, and a rival of its leader still waits for its answer. */
   #findShadow(): Pursuit | null {
     const { nemesis } = this;
-    const { run, random, guide } = nemesis;
+    const { run, random, coverage: guide } = nemesis;
     const { member: voter, delivered } = run.observations.at(-1)!;
     const leader = delivered?.from;
     if (leader === undefined || !nemesis.isLeader(leader)) return null;
-    if (!guide.hasRareType(delivered!) && !random.happens(rarely / 2)) return null;
+    if (!guide.hasRareType(delivered!) && !random.chance(lowChancePercent / 2)) return null;
 
     const term = nemesis.termOf(leader);
     const ask = run.network.inFlight.find(
@@ -123,8 +123,8 @@ export class Chaser {
 
     return async () => {
       // A member that knows its leader may refuse for that reason alone.
-      if (nemesis.may("restart")) await nemesis.act("restart", voter);
-      await nemesis.beginMove();
+      if (nemesis.isEnabled("restart")) await nemesis.takeStep("restart", voter);
+      await nemesis.beginAction();
       if (run.network.inFlight.includes(ask)) await nemesis.deliver(ask);
       await flush(nemesis, [voter, ask.from]);
     };
@@ -168,47 +168,50 @@ export async function write(nemesis: Nemesis, group: readonly number[]): Promise
   const isApplied = (): boolean => run.states[leader]!.applied.includes(value);
   const isWaiting = (): boolean => run.clients.waiting.values().some(({ id }) => id === value);
 
-  await nemesis.act("propose", leader, value);
+  await nemesis.takeStep("propose", leader, value);
   await flush(nemesis, group, isApplied);
   for (let left = 3; left > 0 && !isApplied() && nemesis.isLeader(leader); left -= 1) {
     // A new leader may turn clients away until it has heard from a quorum.
-    if (!isWaiting()) await nemesis.act("propose", leader, (value = run.nextRequest));
-    await nemesis.act("timeout", leader);
+    if (!isWaiting()) await nemesis.takeStep("propose", leader, (value = run.nextRequest));
+    await nemesis.takeStep("timeout", leader);
     await flush(nemesis, group, isApplied);
   }
 }
 
 /** Reads at a leader that has applied less than a client has seen. The read's own messages go first. */
-export async function chaseRead(nemesis: Nemesis, percent = sometimes): Promise<void> {
+export async function followUpWithRead(
+  nemesis: Nemesis,
+  percent = evenChancePercent,
+): Promise<void> {
   const { run, random } = nemesis;
-  if (!nemesis.may("random/chase") || !nemesis.may("read")) return;
+  if (!nemesis.isEnabled("random/chase") || !nemesis.isEnabled("read")) return;
   const suspect = nemesis
     .listLeaders()
     .find((id) => run.states[id]!.applied.length < run.clients.seenLength);
-  if (suspect === undefined || !random.happens(percent)) return;
+  if (suspect === undefined || !random.chance(percent)) return;
 
-  const { moveStart } = nemesis;
-  nemesis.moveStart = run.nextStepId;
+  const { actionStart: moveStart } = nemesis;
+  nemesis.actionStart = run.nextStepId;
   if (nemesis.termOf(suspect) < nemesis.highestTerm) {
     await readAtOldLeader(nemesis, suspect);
   } else {
     await readAtNewLeader(nemesis, suspect, moveStart);
   }
-  nemesis.moveStart = moveStart;
+  nemesis.actionStart = moveStart;
 }
 
 /** Reads at a leader that has committed nothing yet, or at a follower that then learns of no commit. */
 async function readAtNewLeader(nemesis: Nemesis, leader: number, moveStart: number): Promise<void> {
   const { run, random } = nemesis;
   const quorum = nemesis.pickQuorum(leader);
-  if (random.happens(sometimes)) {
+  if (random.chance(evenChancePercent)) {
     await submitRequest(nemesis, "read", leader);
-    await nemesis.act("timeout", leader);
-    return spread(nemesis, quorum);
+    await nemesis.takeStep("timeout", leader);
+    return propagate(nemesis, quorum);
   }
 
   const reader = random.pick(run.members);
-  await nemesis.act("timeout", leader);
+  await nemesis.takeStep("timeout", leader);
   const heartbeat = run.network.inFlight.findLast(
     ({ from, to }) => from === leader && to === reader,
   );
@@ -217,7 +220,7 @@ async function readAtNewLeader(nemesis: Nemesis, leader: number, moveStart: numb
   await submitRequest(nemesis, "read", reader);
   for (const forwarded of run.observations.at(-1)!.sent) await nemesis.deliver(forwarded);
 
-  nemesis.moveStart = moveStart;
+  nemesis.actionStart = moveStart;
   await flush(
     nemesis,
     run.members.filter((id) => id !== reader),
@@ -234,12 +237,16 @@ export async function readAtOldLeader(nemesis: Nemesis, leader: number): Promise
   const isAnswered = (): boolean => run.clients.lastAnsweredRead >= id;
 
   for (let left = random.pick([1, 1, 2]); left > 0; left -= 1)
-    await submitRequest(nemesis, "read", random.happens(rarely) ? random.pick(unaware) : leader);
+    await submitRequest(
+      nemesis,
+      "read",
+      random.chance(lowChancePercent) ? random.pick(unaware) : leader,
+    );
   await flush(nemesis, unaware);
-  if (random.happens(sometimes)) {
-    await nemesis.act("timeout", leader);
+  if (random.chance(evenChancePercent)) {
+    await nemesis.takeStep("timeout", leader);
     await flush(nemesis, unaware);
   }
-  if (random.happens(sometimes)) await deliverOldAnswers(nemesis, leader, isAnswered);
+  if (random.chance(evenChancePercent)) await deliverStaleReplies(nemesis, leader, isAnswered);
   await flush(nemesis, unaware);
 }

@@ -14,12 +14,12 @@ import {
 } from "#checker/real-code/run/member-state.ts";
 import { canGoOn } from "#checker/real-code/run/quorums.ts";
 import { recover } from "#checker/real-code/run/liveness-check.ts";
-import type { TaskName } from "#checker/real-code/run/schedule.ts";
+import type { LivenessGoalName } from "#checker/real-code/run/schedule.ts";
 import { isSameSet } from "#checker/real-code/run/voter-checks.ts";
-import { rarely, sometimes } from "#checker/core/random.ts";
-import { spread } from "./deliveries.ts";
+import { lowChancePercent, evenChancePercent } from "#checker/core/random.ts";
+import { propagate } from "./deliveries.ts";
 import type { Nemesis } from "./nemesis.ts";
-import { mayMove, requestNames } from "./fault-mix.ts";
+import { isActionEnabled, requestNames } from "./fault-mix.ts";
 import { submitRequest } from "./requests.ts";
 
 /** The incident takes as long as a whole run. */
@@ -27,14 +27,14 @@ const incidentPercent = 70;
 
 /** Recovers if few recoveries have begun in such a cluster. Returns whether it has. */
 export async function recoverIfUnusual(nemesis: Nemesis): Promise<boolean> {
-  const { run, random, guide } = nemesis;
+  const { run, random, coverage: guide } = nemesis;
   const { down, restarted, compacts, shapes, earlier } = pickLastFault(nemesis);
   if (random.drawInteger(1 + earlier ** 3) > 0) return false;
 
   for (const shape of shapes) guide.recoveries.set(shape, (guide.recoveries.get(shape) ?? 0) + 1);
-  for (const member of restarted) await nemesis.act("restart", member);
-  if (compacts) for (const member of nemesis.members) await nemesis.act("compact", member);
-  const tasks = drawTasks(nemesis, () => rarely / 2);
+  for (const member of restarted) await nemesis.takeStep("restart", member);
+  if (compacts) for (const member of nemesis.members) await nemesis.takeStep("compact", member);
+  const tasks = drawTasks(nemesis, () => lowChancePercent / 2);
   await recover(run, { seed: drawSeed(random), down, tasks });
   return true;
 }
@@ -42,38 +42,43 @@ export async function recoverIfUnusual(nemesis: Nemesis): Promise<boolean> {
 /** Ends a run that has made all of its moves. */
 export async function recoverWithTasks(nemesis: Nemesis): Promise<void> {
   const { run, random } = nemesis;
-  if (random.happens(sometimes)) await disturbLastRequest(nemesis);
-  const down = random.happens(sometimes) ? pickLastFault(nemesis).down : [];
+  if (random.chance(evenChancePercent)) await disturbLastRequest(nemesis);
+  const down = random.chance(evenChancePercent) ? pickLastFault(nemesis).down : [];
 
   const tasks = random.shuffle(listTasks(nemesis)).slice(0, 2);
-  if (random.happens(incidentPercent)) tasks.splice(1, 1, "incident");
+  if (random.chance(incidentPercent)) tasks.splice(1, 1, "incident");
   await recover(run, { seed: drawSeed(random), down, tasks });
 }
 
 /** An election mends most of what a leader can get stuck in, so the last fault should hit a request at the leader. */
 async function disturbLastRequest(nemesis: Nemesis): Promise<void> {
-  const { random, may } = nemesis;
+  const { random, isEnabled: may } = nemesis;
   const leader = nemesis.findNewestLeader();
   if (leader === undefined) return;
 
-  await nemesis.beginMove();
-  const name = random.pick(requestNames.filter((each) => mayMove(may, each) && each !== "restart"));
+  await nemesis.beginAction();
+  const name = random.pick(
+    requestNames.filter((each) => isActionEnabled(may, each) && each !== "restart"),
+  );
   await submitRequest(nemesis, name, leader);
-  if (random.happens(sometimes)) await spread(nemesis, nemesis.pickGroup(leader));
-  await nemesis.beginMove();
+  if (random.chance(evenChancePercent)) await propagate(nemesis, nemesis.pickGroup(leader));
+  await nemesis.beginAction();
 }
 
 /** Only a further change shows whether a cluster can still leave its joint configuration. */
-export function drawTasks(nemesis: Nemesis, percentOf: (task: TaskName) => number): TaskName[] {
+export function drawTasks(
+  nemesis: Nemesis,
+  percentOf: (task: LivenessGoalName) => number,
+): LivenessGoalName[] {
   const isJoint = nemesis.run.states.some(({ outgoing }) => outgoing?.length);
   return listTasks(nemesis).filter(
-    (task) => (task === "change" && isJoint) || nemesis.random.happens(percentOf(task)),
+    (task) => (task === "change" && isJoint) || nemesis.random.chance(percentOf(task)),
   );
 }
 
 /** Those that may bring a new leader come last. */
-function listTasks({ may, run }: Nemesis): TaskName[] {
-  const tasks: TaskName[] = ["stay"];
+function listTasks({ isEnabled: may, run }: Nemesis): LivenessGoalName[] {
+  const tasks: LivenessGoalName[] = ["stay"];
   if (may("read")) tasks.push("read");
   if (may("add") || may("remove")) tasks.push("change");
   if (run.options.hello.forwards?.length) tasks.push("forward");
@@ -96,7 +101,7 @@ interface LastFault {
 
 /** Picks the last fault, or none, that leaves the most unusual cluster. */
 export function pickLastFault(nemesis: Nemesis): LastFault {
-  const { run, guide, may } = nemesis;
+  const { run, coverage: guide, isEnabled: may } = nemesis;
   const leaders = nemesis.listLeaders();
   const restarts = leaders.length > 0 && may("restart") ? [[], leaders] : [[]];
   const compactions = run.hasMembershipChanges && may("compact") ? [false, true] : [false];

@@ -13,10 +13,10 @@ import { hasBetterLog, isQuorumOf, type Job } from "#checker/real-code/run/membe
 import { isBetween, type RunMessage } from "#checker/real-code/run/network.ts";
 import type { Run } from "#checker/real-code/run/run.ts";
 import type { StepOp } from "#checker/real-code/run/schedule.ts";
-import { sometimes, type Random } from "#checker/core/random.ts";
-import type { Guide } from "./coverage-map.ts";
-import type { Ingredient, Permission } from "./features.ts";
-import { drawProfile, type Profile } from "./fault-mix.ts";
+import { evenChancePercent, type Random } from "#checker/core/random.ts";
+import type { CoverageMap } from "./coverage-map.ts";
+import type { SearchFeature, FeatureCheck } from "./features.ts";
+import { chooseFaultMix, type FaultMix } from "./fault-mix.ts";
 
 /** Older messages count as lost. */
 const maxDelayed = 120;
@@ -40,20 +40,20 @@ export interface PlannedRun {
 
 export class Nemesis {
   /** The moves and chases so far, from which the benchmark learns what has found a bug. */
-  readonly ingredients: Ingredient[] = [];
+  readonly usedFeatures: SearchFeature[] = [];
   /** The ID of the current move's first step. */
-  moveStart = 0;
+  actionStart = 0;
   /** Whether voters have ignored a candidate, so that elections must first let their leases expire. */
   hasSeenLease = false;
   /** Looks for a chance to do harm after a step, and takes it. It returns true if it has taken steps. */
-  chase: () => Promise<boolean> | boolean = () => false;
+  followUp: () => Promise<boolean> | boolean = () => false;
 
   constructor(
     readonly run: Run,
     readonly random: Random,
-    readonly guide: Guide,
-    readonly may: Permission,
-    readonly profile: Profile = drawProfile(random, run, may),
+    readonly coverage: CoverageMap,
+    readonly isEnabled: FeatureCheck,
+    readonly faultMix: FaultMix = chooseFaultMix(random, run, isEnabled),
   ) {}
 
   get members(): readonly number[] {
@@ -66,14 +66,14 @@ export class Nemesis {
 
   /** Whether an election may restart members, which ends their leases and their offices at once. */
   get mayRestart(): boolean {
-    return this.may("restart");
+    return this.isEnabled("restart");
   }
 
   get electionTicks(): number {
     return this.run.options.hello.electionTicks;
   }
 
-  act(op: StepOp, member: number, arg = 0): Promise<void> {
+  takeStep(op: StepOp, member: number, arg = 0): Promise<void> {
     return this.#takeWithJobs({ op, member, arg });
   }
 
@@ -92,11 +92,11 @@ export class Nemesis {
 
   /** Whether a job of a stalled member has to wait. */
   protected isSlow(_member: number, job: Job): boolean {
-    return this.profile.slowJobs.includes(job.kind);
+    return this.faultMix.slowJobs.includes(job.kind);
   }
 
   waitsForDisk(member: number): boolean {
-    return this.run.stalled.has(member) && this.profile.slowJobs.includes("write");
+    return this.run.stalled.has(member) && this.faultMix.slowJobs.includes("write");
   }
 
   #takeWithJobs(input: PlannedStep): Promise<void> {
@@ -107,7 +107,7 @@ export class Nemesis {
 
   /** Finishes the jobs of a stalled member that are not slow, one by one. */
   protected async finishJobs(member: number): Promise<void> {
-    for (let left = maxJobsPerStep; left > 0 && this.may("finish"); left -= 1) {
+    for (let left = maxJobsPerStep; left > 0 && this.isEnabled("finish"); left -= 1) {
       const job = this.run.states[member]!.jobs.find((each) => !this.isSlow(member, each));
       if (job === undefined) return;
       await this.take({ op: "finish", member, job });
@@ -116,7 +116,7 @@ export class Nemesis {
 
   /** Takes a step, and tells the guide of a delivery. */
   protected async take(input: PlannedStep): Promise<void> {
-    const { run, guide } = this;
+    const { run, coverage: guide } = this;
     const deliveries = input.message && guide.noteDelivery(run, input.message);
     await this.give(input);
     if (deliveries) guide.noteEffect(deliveries, run.observations.at(-1)!);
@@ -126,13 +126,13 @@ export class Nemesis {
     const seed = drawSeed(this.random);
     if (message) return this.run.deliver(message, seed);
     if (job) return this.run.endJob(member, job, op === "fail" ? op : "finish", seed);
-    return this.run.act(op, member, seed, arg);
+    return this.run.takeNewStep(op, member, seed, arg);
   }
 
   /** Delays all that is in flight. A stream cannot be overtaken, so its connections may break instead. */
-  async beginMove(): Promise<void> {
+  async beginAction(): Promise<void> {
     const { network } = this.run;
-    this.moveStart = this.run.nextStepId;
+    this.actionStart = this.run.nextStepId;
     if (!this.isStream) {
       if (network.inFlight.length > maxDelayed)
         network.inFlight = network.inFlight.slice(-maxDelayed);
@@ -141,8 +141,8 @@ export class Nemesis {
     for (const a of this.members) {
       for (const b of this.members.slice(a)) {
         const isBusy = network.inFlight.some((message) => isBetween(message, a, b));
-        if (isBusy && this.random.happens(this.profile.disconnect))
-          await this.act("disconnect", a, b);
+        if (isBusy && this.random.chance(this.faultMix.disconnect))
+          await this.takeStep("disconnect", a, b);
       }
     }
   }
@@ -189,7 +189,7 @@ export class Nemesis {
 
     // Whether a library wrongly does without the old half of a joint configuration shows only if that is left out.
     const state = this.run.states[member]!;
-    if (!state.outgoing?.length || this.random.happens(sometimes)) return quorum;
+    if (!state.outgoing?.length || this.random.chance(evenChancePercent)) return quorum;
     for (const id of this.random.shuffle(state.outgoing).sort(byFavor))
       if (!quorum.includes(id) && !isQuorumOf(state, quorum)) quorum.push(id);
     return quorum;
@@ -198,9 +198,9 @@ export class Nemesis {
   /** Picks the members that a move at `member` reaches. */
   pickGroup(member: number): readonly number[] {
     const { random, members } = this;
-    if (random.happens(this.profile.connected)) return members;
-    if (random.happens(sometimes)) return this.pickQuorum(member);
-    if (random.happens(sometimes)) return [member, random.pick(members)];
-    return members.filter((id) => id === member || random.happens(sometimes));
+    if (random.chance(this.faultMix.connected)) return members;
+    if (random.chance(evenChancePercent)) return this.pickQuorum(member);
+    if (random.chance(evenChancePercent)) return [member, random.pick(members)];
+    return members.filter((id) => id === member || random.chance(evenChancePercent));
   }
 }

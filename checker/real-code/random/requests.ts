@@ -1,7 +1,7 @@
 /** The moves that are one request, or one fault, at one member. */
 
 import type { StepOp } from "#checker/real-code/run/schedule.ts";
-import { rarely, sometimes } from "#checker/core/random.ts";
+import { lowChancePercent, evenChancePercent } from "#checker/core/random.ts";
 import type { Nemesis } from "./nemesis.ts";
 import { changeNames, isRequestName, type ChangeName, type RequestName } from "./fault-mix.ts";
 
@@ -18,17 +18,19 @@ export async function submitRequest(
   const { run, random } = nemesis;
   switch (name) {
     case "propose":
-      if (!run.stalled.has(member) && random.happens(nemesis.profile.stall))
-        await nemesis.act("stall", member);
+      if (!run.stalled.has(member) && random.chance(nemesis.faultMix.stall))
+        await nemesis.takeStep("stall", member);
       for (let left = random.pick(writesPerRequest); left > 0; left -= 1)
-        await nemesis.act("propose", member, run.nextRequest);
+        await nemesis.takeStep("propose", member, run.nextRequest);
       return;
     case "read":
-      return nemesis.act("read", member, run.nextRequest);
+      return nemesis.takeStep("read", member, run.nextRequest);
     case "transfer":
-      return nemesis.act("transfer", member, random.pick(run.members));
+      return nemesis.takeStep("transfer", member, random.pick(run.members));
     case "stall":
-      return run.stalled.has(member) ? relieve(nemesis, member) : nemesis.act("stall", member);
+      return run.stalled.has(member)
+        ? resumeIo(nemesis, member)
+        : nemesis.takeStep("stall", member);
     case "add":
     case "addLearner":
     case "demote":
@@ -36,31 +38,35 @@ export async function submitRequest(
       for (let left = random.pick(changesPerRequest); left > 0; left -= 1)
         await changeMembers(nemesis, name, member);
       // A library may combine changes of different kinds into a joint one.
-      if (random.happens(rarely))
-        await changeMembers(nemesis, random.pick(changeNames.filter(nemesis.may)), member);
+      if (random.chance(lowChancePercent))
+        await changeMembers(nemesis, random.pick(changeNames.filter(nemesis.isEnabled)), member);
       return;
     case "timeout":
     case "restart":
     case "compact":
-      return nemesis.act(name, member);
+      return nemesis.takeStep(name, member);
   }
 }
 
 /** Ends one of the jobs that a stalled member waits for, or the whole stall. */
-export async function relieve(nemesis: Nemesis, member: number): Promise<void> {
-  const { run, random, profile } = nemesis;
+export async function resumeIo(nemesis: Nemesis, member: number): Promise<void> {
+  const { run, random, faultMix: profile } = nemesis;
   const { jobs } = run.states[member]!;
-  if (jobs.length === 0 || !nemesis.may("finish") || random.happens(sometimes))
-    return nemesis.act("sync", member);
+  if (jobs.length === 0 || !nemesis.isEnabled("finish") || random.chance(evenChancePercent))
+    return nemesis.takeStep("sync", member);
 
   const job = random.pick(jobs);
-  const fails = job.canFail && random.happens(profile.failure);
+  const fails = job.canFail && random.chance(profile.failure);
   await nemesis.endJob(member, job, fails ? "fail" : "finish");
-  if (run.states[member]!.isStopped) await nemesis.act("restart", member);
+  if (run.states[member]!.isStopped) await nemesis.takeStep("restart", member);
 }
 
 /** Lists those for whom a member may be asked to make a change. */
-export function listTargets({ run, may }: Nemesis, op: ChangeName, member: number): number[] {
+export function listTargets(
+  { run, isEnabled: may }: Nemesis,
+  op: ChangeName,
+  member: number,
+): number[] {
   const learners = op === "add" || op === "demote" ? [] : (run.states[member]!.learners ?? []);
   const present = [...run.votersOf(member), ...learners];
   if (op === "add" || op === "addLearner") {
@@ -81,13 +87,13 @@ async function changeMembers(nemesis: Nemesis, op: ChangeName, member: number): 
 
   const target = pickTarget(nemesis, possible, member);
   const isForwarded =
-    random.happens(nemesis.profile.forward) && (await forward(nemesis, op, member, target));
-  if (!isForwarded) await nemesis.act(op, member, target);
+    random.chance(nemesis.faultMix.forward) && (await forward(nemesis, op, member, target));
+  if (!isForwarded) await nemesis.takeStep(op, member, target);
 }
 
 /** A change that repeats the last one does nothing, and one that removes its leader ends all that could follow. */
 function pickTarget(
-  { run, random, guide }: Nemesis,
+  { run, random, coverage: guide }: Nemesis,
   possible: readonly number[],
   leader: number,
 ): number {
@@ -95,9 +101,9 @@ function pickTarget(
   const awaited = run.network.inFlight.findLast((message) => guide.hasRareType(message))?.to;
   const last = run.steps.findLast(({ op }) => op === "add" || op === "remove")?.arg;
   const fresh = possible.filter((id) => id !== last);
-  if (fresh.includes(awaited!) && random.happens(sometimes)) return awaited!;
+  if (fresh.includes(awaited!) && random.chance(evenChancePercent)) return awaited!;
 
-  const preferred = random.happens(sometimes) ? fresh.filter((id) => id !== leader) : fresh;
+  const preferred = random.chance(evenChancePercent) ? fresh.filter((id) => id !== leader) : fresh;
   return random.pick([preferred, fresh, possible].find((ids) => ids.length > 0)!);
 }
 
@@ -112,7 +118,7 @@ async function forward(
   const followers = run.votersOf(leader).filter((id) => !nemesis.isLeader(id));
   if (nemesis.isStream || followers.length === 0) return false;
 
-  await nemesis.act(op, random.pick(followers), arg);
+  await nemesis.takeStep(op, random.pick(followers), arg);
   const message = run.observations.at(-1)!.sent.find(({ to }) => to === leader);
   if (message !== undefined) await nemesis.deliver(message);
   return message !== undefined;
@@ -120,7 +126,7 @@ async function forward(
 
 /** Draws a write or one of these requests, each as likely as in the run's profile. */
 export const drawRequest = (
-  { random, profile }: Nemesis,
+  { random, faultMix: profile }: Nemesis,
   others: readonly RequestName[],
 ): RequestName =>
   random.pick(

@@ -10,14 +10,14 @@
  * It only ever takes legal steps, so a violation that it reaches is real however far it has strayed.
  */
 
-import type { Reaction } from "#checker/real-code/failures/differences.ts";
+import type { StepResponse } from "#checker/real-code/failures/differences.ts";
 import type { SavedStep } from "#checker/real-code/failures/saved-run.ts";
 import { drawSeed } from "#checker/real-code/run/fault-free-cluster.ts";
 import { lastIndexOf } from "#checker/real-code/run/member-state.ts";
 import type { RunMessage } from "#checker/real-code/run/network.ts";
 import type { MessageName, StepOp } from "#checker/real-code/run/schedule.ts";
 import type { Nemesis } from "#checker/real-code/random/nemesis.ts";
-import { rarely, sometimes, usually } from "#checker/core/random.ts";
+import { lowChancePercent, evenChancePercent, highChancePercent } from "#checker/core/random.ts";
 
 /** A round of pre-votes among five members, and a second try, take about this many. */
 const maxHelpingSteps = 16;
@@ -49,27 +49,28 @@ export class Follower {
   constructor(
     private readonly nemesis: Nemesis,
     private readonly steps: readonly SavedStep[],
-    private readonly reactions: readonly Reaction[],
+    private readonly reactions: readonly StepResponse[],
   ) {
     const { random } = nemesis;
     this.#helpPercent = random.pick([100, 100, 90, 60, 0]);
     this.#noisePercent = random.pick([0, 0, 5, 20]);
-    this.#ignoresTypes = random.happens(sometimes);
+    this.#ignoresTypes = random.chance(evenChancePercent);
   }
 
   async follow(): Promise<void> {
     const { run, random } = this.nemesis;
-    const struck = this.steps.length > 0 && random.happens(sometimes) && random.pick(this.steps);
+    const struck =
+      this.steps.length > 0 && random.chance(evenChancePercent) && random.pick(this.steps);
     for (const step of this.steps) {
       if (step === struck) await this.#strike(step);
-      if (random.happens(this.#noisePercent)) await this.#addNoise(step);
+      if (random.chance(this.#noisePercent)) await this.#addNoise(step);
       const start = run.nextStepId;
       await this.#take(step);
 
       const reaction = this.reactions.find(
         (each) => each.step === step && each.member === step.member,
       );
-      if (reaction && random.happens(this.#helpPercent)) await this.#catchUp(step, reaction, start);
+      if (reaction && random.chance(this.#helpPercent)) await this.#catchUp(step, reaction, start);
       this.#spans.set(step.id, { start, end: run.nextStepId });
     }
   }
@@ -99,9 +100,11 @@ export class Follower {
     const later = onLink.filter((message) => message.cause >= end && message.deliveries === 0);
 
     const message =
-      (random.happens(usually) ? sameType.findLast((each) => each.nth === nth) : undefined) ??
+      (random.chance(highChancePercent)
+        ? sameType.findLast((each) => each.nth === nth)
+        : undefined) ??
       sameType.at(-1) ??
-      (random.happens(rarely) ? own[0] : own.at(-1)) ??
+      (random.chance(lowChancePercent) ? own[0] : own.at(-1)) ??
       later.find((each) => each.type === type || this.#ignoresTypes);
     if (message === undefined) return;
     // On a stream, nothing overtakes what was sent before it.
@@ -109,20 +112,21 @@ export class Follower {
       await this.#deliver(each);
   }
 
-  async #catchUp(step: SavedStep, reaction: Reaction, start: number): Promise<void> {
+  async #catchUp(step: SavedStep, reaction: StepResponse, start: number): Promise<void> {
     const { run, random } = this.nemesis;
     for (let left = maxHelpingSteps; left > 0 && this.#lags(step, reaction, start); left -= 1) {
       const next = run.network.inFlight.find(
         ({ from, to, cause }) => cause >= start && (from === step.member || to === step.member),
       );
-      if (next !== undefined && !random.happens(rarely / 2)) await this.#deliverInOrder(next);
+      if (next !== undefined && !random.chance(lowChancePercent / 2))
+        await this.#deliverInOrder(next);
       else await this.#letTimePass(step);
     }
   }
 
   /** Unlike the nemesis, this leaves the jobs of a stalled member to the saved steps. */
   #act(op: StepOp, member: number, arg = 0): Promise<void> {
-    return this.nemesis.run.act(op, member, drawSeed(this.nemesis.random), arg);
+    return this.nemesis.run.takeNewStep(op, member, drawSeed(this.nemesis.random), arg);
   }
 
   #deliver(message: RunMessage): Promise<void> {
@@ -137,7 +141,7 @@ export class Follower {
   }
 
   /** Tests whether a member has yet to do something that it did in the saved step. */
-  #lags(step: SavedStep, { before, after, acked, reads }: Reaction, start: number): boolean {
+  #lags(step: SavedStep, { before, after, acked, reads }: StepResponse, start: number): boolean {
     const { run } = this.nemesis;
     const now = run.states[step.member]!;
     const lacks = (then = 0, earlier = 0, today = then): boolean => then > earlier && today < then;
@@ -181,10 +185,12 @@ export class Follower {
     const { run, random, electionTicks } = nemesis;
     const { op, member } = step;
     const [job] = run.states[member]!.jobs;
-    if (job && random.happens(rarely)) return run.endJob(member, job, "finish", drawSeed(random));
-    if (nemesis.isLeader(member) && random.happens(rarely))
+    if (job && random.chance(lowChancePercent))
+      return run.endJob(member, job, "finish", drawSeed(random));
+    if (nemesis.isLeader(member) && random.chance(lowChancePercent))
       return this.#act("propose", member, run.nextRequest);
-    if (nemesis.isLeader(member) || random.happens(sometimes)) return this.#act("tick", member, 1);
+    if (nemesis.isLeader(member) || random.chance(evenChancePercent))
+      return this.#act("tick", member, 1);
 
     if (op === "timeout" || op === "tick") {
       for (const peer of nemesis.pickGroup(member))
@@ -196,8 +202,8 @@ export class Follower {
 
   /** A fix may cover the saved run, but not the same run with one more fault at one of its moments. */
   async #strike(step: SavedStep): Promise<void> {
-    const { random, members, may } = this.nemesis;
-    const victim = random.happens(usually) ? step.member : random.pick(members);
+    const { random, members, isEnabled: may } = this.nemesis;
+    const victim = random.chance(highChancePercent) ? step.member : random.pick(members);
     const possible = extraFaults.filter((ops) => ops.every((op) => op === "timeout" || may(op)));
     for (const op of random.pick(possible)) await this.#act(op, victim);
   }
@@ -207,9 +213,9 @@ export class Follower {
     const { nemesis } = this;
     const { run, random, electionTicks } = nemesis;
     const waiting = run.network.inFlight.filter(({ to }) => to === member);
-    if (waiting.length > 0 && random.happens(sometimes))
+    if (waiting.length > 0 && random.chance(evenChancePercent))
       return this.#deliverInOrder(random.pick(waiting));
-    if (nemesis.isLeader(member) && random.happens(sometimes))
+    if (nemesis.isLeader(member) && random.chance(evenChancePercent))
       return this.#act("propose", member, run.nextRequest);
     await this.#act("tick", member, 1 + random.drawInteger(electionTicks));
   }

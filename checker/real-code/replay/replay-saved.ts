@@ -8,7 +8,7 @@
 import { maxBy, noop, range } from "es-toolkit";
 
 import {
-  findDetour,
+  findDivergence,
   findDifference,
   type RunDifference,
 } from "#checker/real-code/failures/differences.ts";
@@ -21,8 +21,8 @@ import {
   hasEnoughReplays,
   investigate,
   maySendAhead,
-  patience,
-  repeatRun,
+  livenessTimeouts,
+  reproduceRun,
   type Failure,
 } from "#checker/real-code/failures/investigate.ts";
 import { recordRun } from "#checker/real-code/failures/record.ts";
@@ -37,13 +37,13 @@ import { removableNames, type RemovableName } from "#checker/real-code/random/fe
 import { searchAdapter, type SearchOptions } from "#checker/real-code/search/search.ts";
 import {
   isConfirmed,
-  comesBackRarely,
-  judgeAbsence,
+  isFlaky,
+  judgeNonReproduction,
   type ReplayOutcome,
 } from "#checker/verdict/real-code.ts";
 import { LimitReachedError } from "#checker/core/explore/limits.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import { Neighborhood } from "./variations.ts";
+import { RunVariations } from "./variations.ts";
 
 export interface SavedRunOptions extends AdapterOptions {
   readonly skip: readonly PropertyName[];
@@ -133,7 +133,7 @@ export async function replayKnown(
   }
   const failure = selectFailure(saved, trial.runs);
   if (failure !== null) return [...failure.run.triggered];
-  return isConfirmed(saved) && comesBackRarely(saved) ? [] : null;
+  return isConfirmed(saved) && isFlaky(saved) ? [] : null;
 }
 
 type Replayed = Pick<Trial, "hello" | "runs">;
@@ -156,11 +156,11 @@ async function repeatSteps(
     hello: { ...hello, ops },
     skip,
     maxRounds: saved.maxRounds,
-    patience: patience.full,
+    livenessTimeouts: livenessTimeouts.full,
     sendsAhead: saved.recovery !== undefined && !options.onTraffic && maySendAhead(hello),
   };
   const { runs } = trial;
-  await repeatRun(
+  await reproduceRun(
     toSchedule(saved),
     { ...options, ...rules, pool, lanes: 1, jobs: 1 },
     (run, replayer) => {
@@ -213,7 +213,7 @@ const selectLatest = (differences: readonly (RunDifference | null)[]): RunDiffer
 
 async function shrinkAgain(failure: Failure, options: SavedRunOptions): Promise<void> {
   const { hello, skip, maxRounds } = failure.run.options;
-  const rules = { hello, skip, maxRounds, patience: patience.full };
+  const rules = { hello, skip, maxRounds, livenessTimeouts: livenessTimeouts.full };
   const sizes = hello.sizes ?? range(1, maxMembers + 1);
   try {
     await investigate(failure, {
@@ -235,8 +235,8 @@ async function examineAbsence(
   options: SavedRunOptions,
   trial: Trial,
 ): Promise<void> {
-  const detour = selectLatest(trial.runs.map((run) => findDetour(saved, recordRun(run))));
-  const neighborhood = new Neighborhood(saved, detour?.reaction);
+  const detour = selectLatest(trial.runs.map((run) => findDivergence(saved, recordRun(run))));
+  const neighborhood = new RunVariations(saved, detour?.reaction);
   trial.unusedFaults = listUnusedFaults(saved, options, trial.hello!);
   const search = {
     ...planNearbySearch(saved, options, trial),
@@ -249,7 +249,7 @@ async function examineAbsence(
   trial.detour = detour;
   trial.omission = explainMissingProperty(saved.property, result, search);
 
-  trial.outcome = judgeAbsence({
+  trial.outcome = judgeNonReproduction({
     replays: saved.replays,
     isExcused: trial.runs.some(({ recovery }) => recovery?.isExcused),
     isAbandoned: trial.runs.some(({ recovery }) => recovery?.isAbandoned),

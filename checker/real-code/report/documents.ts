@@ -16,7 +16,7 @@ import {
 } from "#checker/real-code/run/properties.ts";
 import { riskySituations } from "#checker/real-code/random/effects.ts";
 import type { KnownFailure } from "#checker/real-code/search/failure-list.ts";
-import { createPermission, removableParts } from "#checker/real-code/random/features.ts";
+import { createFeatureCheck, removableParts } from "#checker/real-code/random/features.ts";
 import type { SearchOptions, TestOutcome } from "#checker/real-code/search/search.ts";
 import { decide } from "#checker/verdict/decide.ts";
 import { decideFailure, isConfirmed } from "#checker/verdict/real-code.ts";
@@ -154,7 +154,7 @@ function listSituations(
   { without, members }: SearchOptions,
 ): TestReport["situations"] {
   if (hello === null) return [];
-  const may = createPermission(hello, without);
+  const may = createFeatureCheck(hello, without);
   return riskySituations.flatMap(({ name, needs = [], field, isLocal }, i) => {
     const isVisible = field === undefined || statistics.fields.has(field);
     const isPossible = needs.every(may) && isVisible && (isLocal || allowsPeers(members));
@@ -214,7 +214,7 @@ function explainMissingExercise(
   if (ops.length > 0 && listed.length === 0) return "which the adapter does not list";
 
   const moves = exercise === "restarts" ? (["restart"] as const) : listed;
-  const isLeftOut = moves.length > 0 && !moves.some(createPermission(hello!, without));
+  const isLeftOut = moves.length > 0 && !moves.some(createFeatureCheck(hello!, without));
   if (isLeftOut) return leftOut;
   if (members !== undefined && exercise === "learners" && !hello?.ops?.includes("demote"))
     return noSpares;

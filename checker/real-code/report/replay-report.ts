@@ -6,7 +6,7 @@ import type { SavedFile } from "#checker/real-code/failures/saved-files.ts";
 import type { SavedRun } from "#checker/real-code/failures/saved-run.ts";
 import type { Trial } from "#checker/real-code/replay/replay-saved.ts";
 import type { RunDifference } from "#checker/real-code/failures/differences.ts";
-import { combineAnswers, decide } from "#checker/verdict/decide.ts";
+import { combineVerdicts, decide } from "#checker/verdict/decide.ts";
 import { replayVerdicts } from "#checker/verdict/real-code.ts";
 import { formatCountWithNoun, formatWithThousandsSeparators } from "#traces/util/format.ts";
 import { identifyAdapter, toSavedRun } from "./documents.ts";
@@ -29,7 +29,7 @@ export function buildReplayReport(
   return {
     format: "quorate-test-replay",
     version: 1,
-    answer: combineAnswers(results.map(({ answer }) => answer)),
+    answer: combineVerdicts(results.map(({ answer }) => answer)),
     ...identifyAdapter(command, files.find(({ trial }) => trial.hello)?.trial.hello ?? null),
     results,
     run: { seconds: Number(seconds.toFixed(1)) },

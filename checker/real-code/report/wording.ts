@@ -3,7 +3,7 @@
 import { compact, partition, sumBy, uniq } from "es-toolkit";
 
 import type { Replays } from "#checker/real-code/failures/saved-run.ts";
-import { findDoubt } from "#checker/verdict/real-code.ts";
+import { findReasonForUnknown } from "#checker/verdict/real-code.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
 import {
   endSentence,
@@ -83,7 +83,7 @@ export function stateTestHeadline(report: TestReport, command?: readonly string[
 
   const steps = `${formatAmount(report.steps, "step")} of ${nameAdapter(report.name, command)}`;
   if (answer === "pass") return `No ${known ? "new " : ""}violation found in ${steps}.`;
-  switch (findDoubt(report)) {
+  switch (findReasonForUnknown(report)) {
     case "notBegun":
       return "The search was stopped before the adapter had begun a run.";
     case "endedEarly":

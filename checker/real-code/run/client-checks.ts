@@ -3,13 +3,13 @@
  * that it has applied. So all lists must be prefixes of one, and a read is described by the length that it saw.
  */
 
-import { createAnswerError } from "#checker/real-code/protocol/lines.ts";
-import type { AdapterAnswer, Command } from "#checker/real-code/protocol/schema.ts";
+import { createResponseError } from "#checker/real-code/protocol/lines.ts";
+import type { AdapterResponse, Command } from "#checker/real-code/protocol/schema.ts";
 import { formatCountWithNoun } from "#traces/util/format.ts";
 import { lastIndexOf, type MemberState } from "./member-state.ts";
 import type { Fail } from "./properties.ts";
 
-export type ClientEvents = Pick<AdapterAnswer, "acked" | "refused" | "unknown" | "reads">;
+export type ClientEvents = Pick<AdapterResponse, "acked" | "refused" | "unknown" | "reads">;
 
 /** A write or a read, with what was known when it began. */
 export interface ClientRequest {
@@ -82,7 +82,7 @@ export class ClientChecks {
     const request = this.#requests.get(id);
     const { ops, noun } = requestsByField[field];
     if (request === undefined || !ops.includes(request.op))
-      throw createAnswerError(command, `${field}: expected ${noun}, got ${id}.`);
+      throw createResponseError(command, `${field}: expected ${noun}, got ${id}.`);
     this.waiting.delete(request);
     return request;
   }

@@ -6,7 +6,7 @@
 import { isSubset } from "es-toolkit";
 
 import { formatCountWithNoun } from "#traces/util/format.ts";
-import type { CalmCluster } from "./fault-free-cluster.ts";
+import type { FaultFreeCluster } from "./fault-free-cluster.ts";
 import type { ClientRequest } from "./client-checks.ts";
 import { formatMemberIds, reachGoal } from "./wait-for-goal.ts";
 import { hasOpenEntry, reportedTermAt, type MemberState } from "./member-state.ts";
@@ -15,7 +15,7 @@ import type { RecoveryCost } from "./run.ts";
 import { isSameSet } from "./voter-checks.ts";
 
 /** Waits for a leader whose write all voters apply, and returns what that took. */
-export async function settleCluster(cluster: CalmCluster): Promise<RecoveryCost | null> {
+export async function awaitStableLeader(cluster: FaultFreeCluster): Promise<RecoveryCost | null> {
   const [start, commands] = [cluster.now, cluster.run.observations.length];
   await cluster.tick();
   const hasSettled =
@@ -28,7 +28,7 @@ export async function settleCluster(cluster: CalmCluster): Promise<RecoveryCost 
 }
 
 /** A new write would hide that the client of an earlier one waits for ever. */
-async function commitWithoutWrite(cluster: CalmCluster): Promise<boolean> {
+async function commitWithoutWrite(cluster: FaultFreeCluster): Promise<boolean> {
   const isReached = (): boolean => !hasOpenEntry(cluster.run.states[cluster.leader]!);
   if (isReached()) return true;
 
@@ -40,7 +40,7 @@ async function commitWithoutWrite(cluster: CalmCluster): Promise<boolean> {
 }
 
 /** A new write would hide that a follower gets what it has missed only together with that. */
-async function catchUpWithoutWrite(cluster: CalmCluster): Promise<boolean> {
+async function catchUpWithoutWrite(cluster: FaultFreeCluster): Promise<boolean> {
   const { run } = cluster;
   const listLaggards = (): number[] => {
     const { log, commit = 0, term } = run.states[cluster.leader]!;
@@ -61,7 +61,11 @@ async function catchUpWithoutWrite(cluster: CalmCluster): Promise<boolean> {
   });
 }
 
-export function limitRounds(cluster: CalmCluster, { elections }: RecoveryCost, when: string): void {
+export function limitRounds(
+  cluster: FaultFreeCluster,
+  { elections }: RecoveryCost,
+  when: string,
+): void {
   const { maxRounds = Infinity } = cluster.run.options;
   if (elections > maxRounds)
     cluster.run.fail(
@@ -70,7 +74,7 @@ export function limitRounds(cluster: CalmCluster, { elections }: RecoveryCost, w
     );
 }
 
-export async function writeToAll(cluster: CalmCluster): Promise<boolean> {
+export async function writeToAll(cluster: FaultFreeCluster): Promise<boolean> {
   const { run } = cluster;
   const first = run.nextRequest;
   const hasWrite = (id: number): boolean => run.states[id]!.applied.some((each) => each >= first);
@@ -96,7 +100,7 @@ export async function writeToAll(cluster: CalmCluster): Promise<boolean> {
 }
 
 /** This finds what SameLogSameVoters does, although later, if the adapter reports no `votersIndex`. */
-async function agreeOnVoters(cluster: CalmCluster): Promise<boolean> {
+async function agreeOnVoters(cluster: FaultFreeCluster): Promise<boolean> {
   const { states } = cluster.run;
   const listDissenters = (): number[] =>
     cluster.listLeaderAndFollowers().filter((id) => dissents(states[id]!, states[cluster.leader]!));
@@ -119,7 +123,7 @@ function dissents(follower: MemberState, { voters, learners = [] }: MemberState)
  * A deposed leader may answer a client only once the index of its write is taken by another. So there are new
  * writes for as long as an old request waits. A member that is no longer part of the cluster learns nothing.
  */
-export async function answerClients(cluster: CalmCluster): Promise<boolean> {
+export async function awaitClientResults(cluster: FaultFreeCluster): Promise<boolean> {
   const { run } = cluster;
   const { waiting } = run.clients;
   const promised = [...waiting].filter(({ op }) => run.options.hello.answers?.includes(op));

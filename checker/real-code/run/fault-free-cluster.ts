@@ -13,7 +13,7 @@ const maxDeliveriesPerTick = 100;
 
 export const drawSeed = (random: Random): number => random.drawInteger(2 ** 31) | 0;
 
-export class CalmCluster {
+export class FaultFreeCluster {
   /** The number of ticks so far. */
   now = 0;
   /** The number of ticks in which the messages have not come to an end. */
@@ -89,13 +89,13 @@ export class CalmCluster {
     if (this.isMembershipSettled) this.#switchOffOutsiders();
   }
 
-  act(op: StepOp, member: number, arg = 0): Promise<void> {
-    return this.run.act(op, member, drawSeed(this.random), arg);
+  takeStep(op: StepOp, member: number, arg = 0): Promise<void> {
+    return this.run.takeNewStep(op, member, drawSeed(this.random), arg);
   }
 
   /** Gives the leader a new write. */
   write(): Promise<void> {
-    return this.act("propose", this.leader, this.run.nextRequest);
+    return this.takeStep("propose", this.leader, this.run.nextRequest);
   }
 
   /** Notes something for the table that is no step. */
@@ -133,7 +133,7 @@ export class CalmCluster {
   async loseMessages(member: number): Promise<void> {
     const { run } = this;
     for (const peer of this.running.filter((id) => id !== member)) {
-      if (run.network.kind === "stream") await this.act("disconnect", member, peer);
+      if (run.network.kind === "stream") await this.takeStep("disconnect", member, peer);
       else run.network.breakLink(member, peer);
     }
   }
@@ -143,7 +143,7 @@ export class CalmCluster {
     for (const to of this.running)
       for (const from of this.run.members)
         if (!this.running.includes(from) || !this.#arrives({ from, to }))
-          await this.act("suspect", to, from);
+          await this.takeStep("suspect", to, from);
   }
 
   #arrives({ from, to }: Pick<RunMessage, "from" | "to">): boolean {

@@ -2,17 +2,20 @@
 
 import { intersection, without } from "es-toolkit";
 
-import { sometimes } from "#checker/core/random.ts";
-import type { CalmCluster } from "./fault-free-cluster.ts";
+import { evenChancePercent } from "#checker/core/random.ts";
+import type { FaultFreeCluster } from "./fault-free-cluster.ts";
 import { lastingTimeouts, reachGoal } from "./wait-for-goal.ts";
-import type { TaskName } from "./schedule.ts";
-import { limitRounds, settleCluster, writeToAll } from "./convergence.ts";
+import type { LivenessGoalName } from "./schedule.ts";
+import { limitRounds, awaitStableLeader, writeToAll } from "./convergence.ts";
 
 /** Long enough for any follower to campaign twice, so that its term is ahead of the others'. */
 const cutOffTimeouts = 2;
 
 /** Returns false if nothing more can be demanded, as `reachGoal` does. */
-export function performTask(cluster: CalmCluster, task: TaskName): Promise<boolean> {
+export function pursueLivenessGoal(
+  cluster: FaultFreeCluster,
+  task: LivenessGoalName,
+): Promise<boolean> {
   switch (task) {
     case "stay":
       return keepLeader(cluster);
@@ -29,17 +32,17 @@ export function performTask(cluster: CalmCluster, task: TaskName): Promise<boole
   }
 }
 
-function listOtherVoters({ run, running, leader }: CalmCluster): number[] {
+function listOtherVoters({ run, running, leader }: FaultFreeCluster): number[] {
   return running.filter((id) => id !== leader && run.votersOf(leader).includes(id));
 }
 
 /** A library may hand over once, for example to a preferred leader. But some leader must last. */
-async function keepLeader(cluster: CalmCluster): Promise<boolean> {
+async function keepLeader(cluster: FaultFreeCluster): Promise<boolean> {
   const { electionTicks } = cluster;
   const start = cluster.now;
-  const { patience } = cluster.run.options;
+  const { livenessTimeouts } = cluster.run.options;
 
-  while (cluster.now - start < (patience + lastingTimeouts) * electionTicks) {
+  while (cluster.now - start < (livenessTimeouts + lastingTimeouts) * electionTicks) {
     await cluster.tick();
     if (cluster.mayLackQuorum) return cluster.abandon();
     const reign = cluster.leader === 0 ? 0 : cluster.now - Math.max(start, cluster.leaderSince);
@@ -48,24 +51,24 @@ async function keepLeader(cluster: CalmCluster): Promise<boolean> {
   }
   cluster.run.fail(
     "EventuallyStableLeader",
-    `without any fault, no leader lasts for ${lastingTimeouts} election timeouts, within ${patience}`,
+    `without any fault, no leader lasts for ${lastingTimeouts} election timeouts, within ${livenessTimeouts}`,
   );
   return false;
 }
 
-function readAtLeader(cluster: CalmCluster): Promise<boolean> {
+function readAtLeader(cluster: FaultFreeCluster): Promise<boolean> {
   const { run } = cluster;
   const first = run.nextRequest;
   return reachGoal(cluster, {
     name: "read",
     isReached: () => run.clients.lastAnsweredRead >= first,
-    ask: () => cluster.act("read", cluster.leader, run.nextRequest),
+    ask: () => cluster.takeStep("read", cluster.leader, run.nextRequest),
     describeLack: () => "no read is answered",
   });
 }
 
 /** Makes the requests that the adapter lists in `forwards`. A transfer comes last, since a new leader mends much. */
-async function askFollowers(cluster: CalmCluster): Promise<boolean> {
+async function askFollowers(cluster: FaultFreeCluster): Promise<boolean> {
   const { run } = cluster;
   const { forwards, ops } = run.options.hello;
   const isForwarded = (op: "propose" | "read" | "transfer"): boolean =>
@@ -91,7 +94,7 @@ async function askFollowers(cluster: CalmCluster): Promise<boolean> {
     ask: async () => {
       for (const { op, member, attempts } of listUnserved()) {
         attempts.push(run.nextRequest);
-        await cluster.act(op, member, run.nextRequest);
+        await cluster.takeStep(op, member, run.nextRequest);
       }
     },
     describeLack: () => {
@@ -104,7 +107,10 @@ async function askFollowers(cluster: CalmCluster): Promise<boolean> {
 }
 
 /** @param isForwarded - Whether a learner is asked, or else a follower, and not the leader. */
-async function transferLeadership(cluster: CalmCluster, isForwarded = false): Promise<boolean> {
+async function transferLeadership(
+  cluster: FaultFreeCluster,
+  isForwarded = false,
+): Promise<boolean> {
   const heirs = listOtherVoters(cluster);
   if (heirs.length === 0) return true;
 
@@ -126,13 +132,13 @@ async function transferLeadership(cluster: CalmCluster, isForwarded = false): Pr
   const isTransferred = await reachGoal(cluster, {
     name: "transfer",
     isReached: hasLed,
-    ask: () => cluster.act("transfer", findAsked(), heir),
+    ask: () => cluster.takeStep("transfer", findAsked(), heir),
     describeLack: () => `no transfer to member ${heir} succeeds`,
   });
   return isTransferred && writeToAll(cluster);
 }
 
-async function changeMembers(cluster: CalmCluster): Promise<boolean> {
+async function changeMembers(cluster: FaultFreeCluster): Promise<boolean> {
   const { run } = cluster;
   const change = pickChange(cluster);
   if (change === null) return true;
@@ -146,7 +152,7 @@ async function changeMembers(cluster: CalmCluster): Promise<boolean> {
       !run.states[cluster.leader]!.outgoing?.length,
     ask: () => {
       if (op === "add") cluster.switchOn(target);
-      return cluster.act(op, cluster.leader, target);
+      return cluster.takeStep(op, cluster.leader, target);
     },
     describeLack: () => `no request to ${op} member ${target} succeeds`,
   });
@@ -154,7 +160,7 @@ async function changeMembers(cluster: CalmCluster): Promise<boolean> {
 }
 
 /** Picks a member that is down to remove, a spare or a learner to add, or else a follower of three or more voters. */
-function pickChange(cluster: CalmCluster): { op: "add" | "remove"; target: number } | null {
+function pickChange(cluster: FaultFreeCluster): { op: "add" | "remove"; target: number } | null {
   const { run } = cluster;
   const { voters } = run.states[cluster.leader]!;
   const { ops, sizes } = run.options.hello;
@@ -174,7 +180,7 @@ function pickChange(cluster: CalmCluster): { op: "add" | "remove"; target: numbe
 }
 
 /** The incident: a follower is cut off and campaigns, while the others may go on writing. Then it returns. */
-async function stageIncident(cluster: CalmCluster): Promise<boolean> {
+async function stageIncident(cluster: FaultFreeCluster): Promise<boolean> {
   const { run } = cluster;
   const { leader, leaderSince } = cluster;
   const voters = run.votersOf(leader);
@@ -187,7 +193,7 @@ async function stageIncident(cluster: CalmCluster): Promise<boolean> {
   // If the leader has changed meanwhile, the return would not be to blame for what follows.
   const isUndisturbed = cluster.leaderSince === leaderSince;
 
-  const cost = await settleCluster(cluster);
+  const cost = await awaitStableLeader(cluster);
   if (cost === null) return false;
   if (isUndisturbed)
     run.recovery!.incident = { ...cost, hasDeposed: cluster.leaderSince !== leaderSince };
@@ -195,12 +201,12 @@ async function stageIncident(cluster: CalmCluster): Promise<boolean> {
   return true;
 }
 
-async function cutOffFollower(cluster: CalmCluster, follower: number): Promise<void> {
+async function cutOffFollower(cluster: FaultFreeCluster, follower: number): Promise<void> {
   const { electionTicks } = cluster;
   cluster.mark(`${follower} is cut off`);
   cluster.cutOff = follower;
   await cluster.loseMessages(follower);
-  if (cluster.random.happens(sometimes)) await cluster.write();
+  if (cluster.random.chance(evenChancePercent)) await cluster.write();
 
   const ticks = cutOffTimeouts * electionTicks + cluster.random.drawInteger(electionTicks);
   for (let i = 0; i < ticks; i += 1) await cluster.tick();

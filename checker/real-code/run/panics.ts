@@ -1,7 +1,7 @@
 /** Turns a panic, or the death of the adapter's process, into a violation of NoPanic. */
 
-import { readPanic, type LastWords } from "#checker/real-code/protocol/error-output.ts";
-import type { AdapterDeath } from "#checker/real-code/protocol/process.ts";
+import { readPanic, type CrashReport } from "#checker/real-code/protocol/error-output.ts";
+import type { AdapterCrash } from "#checker/real-code/protocol/process.ts";
 import { RunViolation } from "./properties.ts";
 
 /** @param shown - The text with the command's arguments hidden. Only this is printed and saved. */
@@ -19,10 +19,10 @@ export function describePanic(subject: string, text: string, shown = text): RunV
   return violation;
 }
 
-export function describeDeath(death: AdapterDeath): RunViolation {
+export function describeCrash(death: AdapterCrash): RunViolation {
   const { message, isHang, lastWords, rawLastWords } = death;
   // What a process has logged before it hangs need have nothing to do with that.
-  const explain = ({ cause }: LastWords): string =>
+  const explain = ({ cause }: CrashReport): string =>
     isHang || cause === null ? message : `${message}: ${cause}`;
   const reason = explain(lastWords);
 

@@ -1,6 +1,6 @@
 /** Repeats schedules, and compares what two runs have shown. */
 
-import type { Lane } from "#checker/real-code/protocol/pool.ts";
+import type { ClusterSlot } from "#checker/real-code/protocol/pool.ts";
 import type { Matching } from "./network.ts";
 import { recover } from "./liveness-check.ts";
 import { Run, type RunOptions } from "./run.ts";
@@ -8,7 +8,7 @@ import type { Schedule } from "./schedule.ts";
 
 /** @throws LimitReachedError, or UsageError if an answer is wrong. */
 export async function replaySchedule(
-  lane: Lane,
+  lane: ClusterSlot,
   { setup, steps, recovery }: Schedule,
   options: RunOptions,
   matching: Matching,

@@ -10,7 +10,7 @@ import type { MemberReport, Hello } from "#checker/real-code/protocol/schema.ts"
 export const membershipOps: readonly string[] = ["add", "addLearner", "demote", "remove"];
 
 /** Says what is wrong with an answer that matches the schema, or returns null. */
-export const findAnswerError = (
+export const findResponseError = (
   answer: MemberReport,
   hello: Hello,
   isStalled: boolean,

@@ -29,7 +29,7 @@ function listCampaignsByTick(observations: readonly Observation[]): Observation[
   const ticks: Observation[][] = [[]];
   const ticked = new Set<number>();
   for (const observation of observations) {
-    if (observation.order.op === "tick") {
+    if (observation.command.op === "tick") {
       if (ticked.has(observation.member)) {
         ticked.clear();
         ticks.push([]);
@@ -42,7 +42,7 @@ function listCampaignsByTick(observations: readonly Observation[]): Observation[
 }
 
 /** A member that adopts another's term stays at or below the term of that sender. */
-function startsCampaign({ order: { op }, before, after, delivered }: Observation): boolean {
+function startsCampaign({ command: { op }, before, after, delivered }: Observation): boolean {
   if (op !== "tick" && op !== "deliver") return false;
   return after.term! > before.term! && after.term! > (delivered?.term ?? 0);
 }

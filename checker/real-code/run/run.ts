@@ -7,28 +7,34 @@
 import { range } from "es-toolkit";
 
 import {
-  createAnswerError,
-  parseAnswer,
-  parseMemberAnswer,
+  createResponseError,
+  parseResponse,
+  parseMemberResponse,
 } from "#checker/real-code/protocol/lines.ts";
-import type { Lane } from "#checker/real-code/protocol/pool.ts";
-import { AdapterDeath } from "#checker/real-code/protocol/process.ts";
+import type { ClusterSlot } from "#checker/real-code/protocol/pool.ts";
+import { AdapterCrash } from "#checker/real-code/protocol/process.ts";
 import {
-  answerSchema,
+  responseSchema,
   type MemberReport,
   type ReportedMessage,
   type Command,
   type Hello,
-  type ResetAnswer,
+  type ResetResponse,
 } from "#checker/real-code/protocol/schema.ts";
 import { LimitReachedError } from "#checker/core/explore/limits.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
-import { findAnswerError, membershipOps } from "./response-errors.ts";
+import { findResponseError, membershipOps } from "./response-errors.ts";
 import { ClientChecks, type ClientEvents } from "./client-checks.ts";
 import { readMemberState, unstartedState, type Job, type MemberState } from "./member-state.ts";
 import { Network, type Matching, type RunMessage } from "./network.ts";
-import { createOrder, orderDelivery, orderStart, orderTick, type Order } from "./step-commands.ts";
-import { describeDeath, describePanic } from "./panics.ts";
+import {
+  createStepCommand,
+  createDeliveryCommand,
+  createStartCommand,
+  createTickCommand,
+  type StepCommand,
+} from "./step-commands.ts";
+import { describeCrash, describePanic } from "./panics.ts";
 import { RunViolation, type Fail, type PropertyName } from "./properties.ts";
 import { RaftChecks } from "./raft-checks.ts";
 import type { RecoveryPlan, Schedule, Setup, Step, StepOp } from "./schedule.ts";
@@ -40,7 +46,7 @@ export interface RunOptions {
   /** The most elections that a recovery may take. */
   readonly maxRounds?: number | undefined;
   /** How many of the longest election timeouts each part of a recovery may take. */
-  readonly patience: number;
+  readonly livenessTimeouts: number;
   /** The number of commands that are left, for all runs that share this object. */
   readonly budget: { left: number };
   /** Whether commands that are known in advance leave together, which saves their round trips. */
@@ -49,7 +55,7 @@ export interface RunOptions {
 
 /** The answer to one command. */
 export interface Observation {
-  readonly order: Order;
+  readonly command: StepCommand;
   /** The ID of the step that gave the command. */
   readonly step: number;
   readonly member: number;
@@ -92,7 +98,7 @@ interface ReadAnswer {
   readonly clientEvents: ClientEvents;
 }
 
-const answerFields = new Set(Object.keys(answerSchema.properties));
+const answerFields = new Set(Object.keys(responseSchema.properties));
 const noClientEvents: ClientEvents = {};
 const noMessages: readonly RunMessage[] = [];
 
@@ -128,7 +134,7 @@ export class Run {
   readonly #lastAnswers: (ReadAnswer | undefined)[] = [];
 
   constructor(
-    private readonly lane: Lane,
+    private readonly lane: ClusterSlot,
     readonly setup: Setup,
     readonly options: RunOptions,
   ) {
@@ -182,11 +188,11 @@ export class Run {
   async execute(drive: () => Promise<void>): Promise<void> {
     try {
       await this.#reset();
-      await this.#give(this.members.map((id) => orderStart(this.setup, id)));
+      await this.#give(this.members.map((id) => createStartCommand(this.setup, id)));
       await drive();
     } catch (error) {
       if (error instanceof RunViolation) this.violation = error;
-      else if (error instanceof AdapterDeath) this.violation = describeDeath(error);
+      else if (error instanceof AdapterCrash) this.violation = describeCrash(error);
       else throw error;
     }
   }
@@ -201,7 +207,7 @@ export class Run {
   }
 
   /** Takes a new step that is no delivery. */
-  act(op: StepOp, member: number, seed: number, arg = 0): Promise<void> {
+  takeNewStep(op: StepOp, member: number, seed: number, arg = 0): Promise<void> {
     return this.#takeAction({ id: this.nextStepId, op, member, seed, arg, message: undefined });
   }
 
@@ -212,19 +218,21 @@ export class Run {
   }
 
   deliver(message: RunMessage, seed: number, id = this.nextStepId): Promise<void> {
-    return this.#give([orderDelivery(message, seed, id)]);
+    return this.#give([createDeliveryCommand(message, seed, id)]);
   }
 
   /** Takes a step for each of these messages. */
   deliverEach(messages: readonly RunMessage[], drawSeed: () => number): Promise<void> {
     const id = this.nextStepId;
-    return this.#give(messages.map((message, i) => orderDelivery(message, drawSeed(), id + i)));
+    return this.#give(
+      messages.map((message, i) => createDeliveryCommand(message, drawSeed(), id + i)),
+    );
   }
 
   /** Takes a step of one tick at each of these members. */
   tickEach(members: readonly number[], drawSeed: () => number): Promise<void> {
     const id = this.nextStepId;
-    return this.#give(members.map((member, i) => orderTick(member, drawSeed(), id + i)));
+    return this.#give(members.map((member, i) => createTickCommand(member, drawSeed(), id + i)));
   }
 
   #takeAction(step: Step): Promise<void> {
@@ -233,15 +241,15 @@ export class Run {
       case "timeout":
         return this.#timeOut(step);
       case "tick":
-        return this.#give(Array<Order>(arg).fill(createOrder(step, op, member)));
+        return this.#give(Array<StepCommand>(arg).fill(createStepCommand(step, op, member)));
       case "disconnect":
         return this.#disconnect(step);
       case "restart":
         return this.#restart(step);
       case "sync":
-        return this.#give(this.stalled.has(member) ? [createOrder(step, op, member)] : []);
+        return this.#give(this.stalled.has(member) ? [createStepCommand(step, op, member)] : []);
       default:
-        return this.#give([createOrder(step, op, member, arg)]);
+        return this.#give([createStepCommand(step, op, member, arg)]);
     }
   }
 
@@ -257,7 +265,7 @@ export class Run {
 
     // The step is noted with the name of the job that it has ended, so that an exact replay repeats it.
     const taken = named ? step : { ...step, job: { kind, cause: job.cause, nth: job.nth } };
-    await this.#give([createOrder(taken, op as "finish" | "fail", member, job.id)]);
+    await this.#give([createStepCommand(taken, op as "finish" | "fail", member, job.id)]);
   }
 
   /** Notes a step, unless an earlier command of it has. */
@@ -282,7 +290,7 @@ export class Run {
     const reset: Command = { op: "reset", member: members, seed, arg: voters };
     const [line] = await this.#ask([reset]);
     if (line === undefined) throw this.lane.process!.end!;
-    const { note, panic } = parseAnswer(line, reset) as ResetAnswer;
+    const { note, panic } = parseResponse(line, reset) as ResetResponse;
     if (panic) throw describePanic("the adapter", panic, this.lane.hideArguments(panic));
     if (note) this.#resetNote = this.lane.hideArguments(note);
   }
@@ -291,7 +299,7 @@ export class Run {
     const { member } = step;
     const { isLeader, jobs } = this.states[member]!;
     const sentBefore = this.network.sent.length;
-    const tick = [createOrder(step, "tick", member)];
+    const tick = [createStepCommand(step, "tick", member)];
     for (let i = 0; i <= this.options.hello.electionTicks; i += 1) {
       await this.#give(tick);
       if (this.network.sent.length > sentBefore) return;
@@ -304,16 +312,16 @@ export class Run {
     const { member } = step;
     const peers =
       this.network.kind === "stream" && this.#reportsDisconnects ? this.#listPeers(member) : [];
-    const reports = peers.map((peer) => createOrder(step, "disconnect", peer, member));
-    return this.#give([...reports, createOrder(step, "restart", member)]);
+    const reports = peers.map((peer) => createStepCommand(step, "disconnect", peer, member));
+    return this.#give([...reports, createStepCommand(step, "restart", member)]);
   }
 
   async #disconnect(step: Step): Promise<void> {
     const { member, arg: peer } = step;
     if (!this.#reportsDisconnects) return this.#begin(step);
     await this.#give([
-      createOrder(step, "disconnect", member, peer),
-      createOrder(step, "disconnect", peer, member),
+      createStepCommand(step, "disconnect", member, peer),
+      createStepCommand(step, "disconnect", peer, member),
     ]);
   }
 
@@ -326,7 +334,7 @@ export class Run {
   }
 
   /** Gives commands, and checks their answers one by one. */
-  async #give(orders: readonly Order[]): Promise<void> {
+  async #give(orders: readonly StepCommand[]): Promise<void> {
     const { sendsAhead, budget } = this.options;
     for (let done = 0; done < orders.length;) {
       const size = sendsAhead ? Math.max(1, budget.left) : 1;
@@ -352,7 +360,7 @@ export class Run {
     return this.lane.ask(commands);
   }
 
-  #observe(order: Order, line: string): void {
+  #observe(order: StepCommand, line: string): void {
     const { member, message: delivered } = order;
     const wasStalled = this.stalled.has(member);
     this.#begin(order.step);
@@ -366,7 +374,7 @@ export class Run {
     const sent = this.#collectMessages(order, outgoing, before, after);
 
     const observation = {
-      order,
+      command: order,
       step,
       member,
       wasStalled,
@@ -382,14 +390,14 @@ export class Run {
   }
 
   /** A member that has nothing to do repeats its last answer. */
-  #readAnswer(order: Order, line: string): ReadAnswer {
+  #readAnswer(order: StepCommand, line: string): ReadAnswer {
     const { member } = order;
     // Only a stalled member may have jobs, so the same report must be checked again once it is not.
     const endsStall = order.op === "sync" || order.op === "restart";
     const last = endsStall ? undefined : this.#lastAnswers[member];
     if (line === last?.line) return last;
 
-    const answer = parseMemberAnswer(line, order);
+    const answer = parseMemberResponse(line, order);
     return (this.#lastAnswers[member] = {
       line,
       sent: answer.sent ?? [],
@@ -398,19 +406,19 @@ export class Run {
     });
   }
 
-  #readState(order: Order, report: MemberReport): MemberState {
+  #readState(order: StepCommand, report: MemberReport): MemberState {
     const { member } = order;
     if (report.panic)
       throw describePanic(`member ${member}`, report.panic, this.lane.hideArguments(report.panic));
-    const problem = findAnswerError(report, this.options.hello, this.stalled.has(member));
-    if (problem !== null) throw createAnswerError(order, problem);
+    const problem = findResponseError(report, this.options.hello, this.stalled.has(member));
+    if (problem !== null) throw createResponseError(order, problem);
     for (const name of report.triggered ?? []) this.triggered.add(name);
     for (const name in report) if (!answerFields.has(name)) this.unknownFields.add(name);
     return readMemberState(report, this.states[member]!, order.step?.id ?? 0);
   }
 
   #collectMessages(
-    command: Order,
+    command: StepCommand,
     outgoing: readonly ReportedMessage[],
     before: MemberState,
     { term }: MemberState,
@@ -424,7 +432,7 @@ export class Run {
     const sent = isSortedByReceiver(outgoing) ? outgoing : outgoing.toSorted((a, b) => a.to - b.to);
     return sent.map(({ to, type, body, note }) => {
       if (to > this.setup.members)
-        throw createAnswerError(
+        throw createResponseError(
           command,
           `sent: expected a "to" from 1 to ${this.setup.members}, the size of this cluster, got ${to}.`,
         );

@@ -81,14 +81,21 @@ export interface MessageName {
 }
 
 /** What a cluster must manage once it has recovered. "incident" cuts a follower off, and lets it return. */
-export const taskNames = ["stay", "read", "forward", "change", "transfer", "incident"] as const;
-export type TaskName = (typeof taskNames)[number];
+export const livenessGoalNames = [
+  "stay",
+  "read",
+  "forward",
+  "change",
+  "transfer",
+  "incident",
+] as const;
+export type LivenessGoalName = (typeof livenessGoalNames)[number];
 
 export interface RecoveryPlan {
   readonly seed: number;
   /** A minority that stays down. */
   readonly down: readonly number[];
-  readonly tasks: readonly TaskName[];
+  readonly tasks: readonly LivenessGoalName[];
 }
 
 export interface Schedule {

@@ -5,9 +5,9 @@
  * demanded of the first attempt, so only a cluster that is stuck can fail.
  */
 
-import { sometimes } from "#checker/core/random.ts";
+import { evenChancePercent } from "#checker/core/random.ts";
 import { formatList } from "#traces/util/format.ts";
-import type { CalmCluster } from "./fault-free-cluster.ts";
+import type { FaultFreeCluster } from "./fault-free-cluster.ts";
 import { describeGaps, findGaps } from "./gaps.ts";
 import type { PropertyName } from "./properties.ts";
 import { hasStrandedVoter } from "./quorums.ts";
@@ -38,12 +38,12 @@ const election = { name: "leader", describeLack: () => "no leader is elected" };
  *
  * @returns False if the cluster has lost its quorum, or is stuck and the user has excused that.
  */
-export async function reachGoal(cluster: CalmCluster, goal: RunGoal): Promise<boolean> {
+export async function reachGoal(cluster: FaultFreeCluster, goal: RunGoal): Promise<boolean> {
   const { run, electionTicks } = cluster;
-  const { patience, hello } = run.options;
-  const end = cluster.now + patience * electionTicks;
+  const { livenessTimeouts, hello } = run.options;
+  const end = cluster.now + livenessTimeouts * electionTicks;
   // A tick in which members answer each other without end costs as much as a whole timeout.
-  const lastFlood = cluster.floodedTicks + patience;
+  const lastFlood = cluster.floodedTicks + livenessTimeouts;
 
   const client = new Client(cluster, goal);
   let ledAt = -Infinity;
@@ -60,7 +60,9 @@ export async function reachGoal(cluster: CalmCluster, goal: RunGoal): Promise<bo
   if (doubtedAt !== undefined) return cluster.abandon();
 
   const wait =
-    cluster.now < end ? `${patience} ticks full of messages` : `${patience} election timeouts`;
+    cluster.now < end
+      ? `${livenessTimeouts} ticks full of messages`
+      : `${livenessTimeouts} election timeouts`;
   const hasLeader = cluster.now - ledAt < lastingTimeouts * electionTicks;
   const isStranded = hello.limits?.includes("two-voters") && hasStrandedVoter(run);
   if (hasLeader) reportStuck(run, goal, wait);
@@ -73,8 +75,10 @@ export async function reachGoal(cluster: CalmCluster, goal: RunGoal): Promise<bo
  * A cluster also seems to lack its quorum while a follower has yet to hear of a change of members. So its leader gets
  * one election timeout to reach the goal all the same. If it does not, the recovery is not judged.
  */
-const mayOutlastDoubt = ({ leader, now, electionTicks }: CalmCluster, doubtedAt: number): boolean =>
-  leader !== 0 && now - doubtedAt < electionTicks;
+const mayOutlastDoubt = (
+  { leader, now, electionTicks }: FaultFreeCluster,
+  doubtedAt: number,
+): boolean => leader !== 0 && now - doubtedAt < electionTicks;
 
 class Client {
   #attempts = 0;
@@ -82,7 +86,7 @@ class Client {
   #wroteAt: number;
 
   constructor(
-    private readonly cluster: CalmCluster,
+    private readonly cluster: FaultFreeCluster,
     private readonly goal: RunGoal,
   ) {
     this.#wroteAt = cluster.now;
@@ -114,7 +118,7 @@ class Client {
     const { cluster, goal } = this;
     await goal.ask!();
     // A retry must work too, so what the first attempt sends may be lost.
-    if (this.#attempts === 0 && !goal.asksForWrite && cluster.random.happens(sometimes)) {
+    if (this.#attempts === 0 && !goal.asksForWrite && cluster.random.chance(evenChancePercent)) {
       cluster.mark(`what ${cluster.leader} sends for that is lost, and the client tries again`);
       await cluster.loseMessages(cluster.leader);
     }

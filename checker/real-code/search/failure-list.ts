@@ -13,8 +13,8 @@ import {
 import {
   adaptOptions,
   investigate,
-  patience,
-  repeatRun,
+  livenessTimeouts,
+  reproduceRun,
   violationOf,
   type Failure,
   type InvestigationOptions,
@@ -115,8 +115,9 @@ export class FailureList {
       const { setup, steps: taken, recovery } = this.oldestCut;
       const schedule = { setup, steps: taken.slice(0, recovery!.start), recovery: recovery!.plan };
       limits.progress.note("finishing the last recovery");
-      const [run] = await Replayer.use({ ...this.options, patience: patience.search }, (replayer) =>
-        replayer.replay([schedule]),
+      const [run] = await Replayer.use(
+        { ...this.options, livenessTimeouts: livenessTimeouts.search },
+        (replayer) => replayer.replay([schedule]),
       );
       this.oldestCut = undefined;
       if (run!.violation !== undefined) this.add(run!, steps, false);
@@ -240,7 +241,7 @@ export class FailureList {
   /** Returns the suspect itself if every replay recovers quickly, which only an adapter with threads can cause. */
   async #waitLonger(suspect: Run): Promise<Run> {
     let judged = suspect;
-    await repeatRun(suspect.schedule, adaptOptions(this.options, suspect.violation!), (run) => {
+    await reproduceRun(suspect.schedule, adaptOptions(this.options, suspect.violation!), (run) => {
       const isSlow = run.steps.length > suspect.steps.length;
       if (run.violation !== undefined || isSlow) judged = run;
       return judged !== suspect;

@@ -8,14 +8,14 @@ import { clamp, range } from "es-toolkit";
 
 import {
   maySendAhead,
-  patience,
+  livenessTimeouts,
   type InvestigationOptions,
 } from "#checker/real-code/failures/investigate.ts";
 import {
   AdapterPool,
-  maxLanes,
+  maxClusterSlots,
   type AdapterOptions,
-  type Lane,
+  type ClusterSlot,
 } from "#checker/real-code/protocol/pool.ts";
 import { ExitAfterPanic } from "#checker/real-code/protocol/process.ts";
 import { maxMembers, type Hello } from "#checker/real-code/protocol/schema.ts";
@@ -23,18 +23,26 @@ import type { PropertyName } from "#checker/real-code/run/properties.ts";
 import { replaySchedule } from "#checker/real-code/run/replay.ts";
 import { Run, type RunOptions } from "#checker/real-code/run/run.ts";
 import type { Setup } from "#checker/real-code/run/schedule.ts";
-import type { SweepScenario } from "#checker/real-code/injection/script.ts";
-import { expectedSteps, Sweep, type SweepCoverage } from "#checker/real-code/injection/systematic-injection.ts";
+import type { InjectionScenario } from "#checker/real-code/injection/script.ts";
+import {
+  expectedSteps,
+  SystematicInjection,
+  type InjectionCoverage,
+} from "#checker/real-code/injection/systematic-injection.ts";
 import { isConfirmed } from "#checker/verdict/real-code.ts";
 import { LimitReachedError, type StopReason } from "#checker/core/explore/limits.ts";
 import { Random } from "#checker/core/random.ts";
 import { formatWithThousandsSeparators } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { FailureList, type FailureOptions } from "./failure-list.ts";
-import { Guide } from "#checker/real-code/random/coverage-map.ts";
-import { drawSetup, takeFirstMoves } from "#checker/real-code/random/actions.ts";
+import { CoverageMap } from "#checker/real-code/random/coverage-map.ts";
+import { drawSetup, runInitialActions } from "#checker/real-code/random/actions.ts";
 import { Nemesis, type PlannedRun } from "#checker/real-code/random/nemesis.ts";
-import { createPermission, type Ingredient, type Permission } from "#checker/real-code/random/features.ts";
+import {
+  createFeatureCheck,
+  type SearchFeature,
+  type FeatureCheck,
+} from "#checker/real-code/random/features.ts";
 import { Statistics } from "./statistics.ts";
 
 export interface SearchOptions extends AdapterOptions, FailureOptions {
@@ -46,15 +54,15 @@ export interface SearchOptions extends AdapterOptions, FailureOptions {
   /** The sizes of the clusters, in place of the adapter's. Those clusters have no spares. */
   readonly members?: readonly number[] | undefined;
   readonly skip: readonly PropertyName[];
-  readonly without: readonly Ingredient[];
+  readonly without: readonly SearchFeature[];
   readonly maxRounds?: number | undefined;
   /** Makes the runs, in place of random moves from the start. */
   readonly origin?: RunOrigin;
   /** Replaces the scenarios of the sweep, and begins each random run. */
-  readonly scenario?: SweepScenario | undefined;
+  readonly scenario?: InjectionScenario | undefined;
   readonly stopsAtFirst: boolean;
   /** Is called after each run, with the moves, or the scenario and the faults, that it was made of. */
-  readonly onRun?: (run: Run, ingredients: readonly Ingredient[]) => void;
+  readonly onRun?: (run: Run, ingredients: readonly SearchFeature[]) => void;
 }
 
 export interface RunOrigin {
@@ -71,7 +79,7 @@ export interface TestOutcome {
   readonly steps: number;
   readonly earlyEnd: EarlyEnd | null;
   readonly statistics: Statistics;
-  readonly sweep?: SweepCoverage;
+  readonly sweep?: InjectionCoverage;
   readonly failures: FailureList["failures"];
   readonly known: FailureList["known"];
   /** Whether a limit has cut recoveries short, and not even the oldest could be finished. */
@@ -110,13 +118,13 @@ export async function searchAdapter(options: SearchOptions): Promise<TestOutcome
 }
 
 class Search {
-  readonly #guide = new Guide();
+  readonly #guide = new CoverageMap();
   readonly #statistics = new Statistics();
   readonly #seeds: Random;
-  readonly #may: Permission;
+  readonly #may: FeatureCheck;
   readonly #runOptions: RunOptions;
   readonly #failures: FailureList;
-  readonly #sweep: Sweep;
+  readonly #sweep: SystematicInjection;
   /** How many more steps the sweep has had than the random moves. */
   #sweepLead = 0;
   #stopReason: StopReason | null = null;
@@ -129,22 +137,32 @@ class Search {
   ) {
     const { skip, without, maxRounds, steps, jobs } = options;
     this.#seeds = new Random(options.seed);
-    this.#may = createPermission(hello, without);
+    this.#may = createFeatureCheck(hello, without);
     const { members, scenario } = options;
     const sizes = members ?? hello.sizes ?? undefined;
     const lacking = scenario?.needs.find((need) => !this.#may(need));
     if (lacking !== undefined)
       throw new UsageError(`${scenario!.name} needs "${lacking}", which is not in use.`);
     const scenarios = scenario && [scenario];
-    this.#sweep = new Sweep(this.#guide, this.#may, members === undefined, sizes, scenarios);
-    const ops = hello.ops?.filter((op) => this.#may(op as Ingredient)) ?? [];
+    this.#sweep = new SystematicInjection(
+      this.#guide,
+      this.#may,
+      members === undefined,
+      sizes,
+      scenarios,
+    );
+    const ops = hello.ops?.filter((op) => this.#may(op as SearchFeature)) ?? [];
     const common = { hello: { ...hello, ops }, skip, maxRounds };
-    this.#runOptions = { ...common, patience: patience.search, budget: { left: steps } };
+    this.#runOptions = {
+      ...common,
+      livenessTimeouts: livenessTimeouts.search,
+      budget: { left: steps },
+    };
 
     const investigation: InvestigationOptions = {
       ...options,
       ...common,
-      patience: patience.full,
+      livenessTimeouts: livenessTimeouts.full,
       lanes: hello.clusters ? shrinkingLanes : Math.min(jobs, shrinkingLanes),
       sizes: sizes ?? range(1, maxMembers + 1),
     };
@@ -180,7 +198,7 @@ class Search {
     while (this.#takenSteps < steps && this.#findEarlyEnd() === null) {
       // Once a process has died, each run gets one to itself, so that it is clear which run was the cause.
       const isShared = this.hello.clusters === true && this.#failures.deaths === 0;
-      await this.pool.serve(isShared ? maxLanes : jobs, jobs, (lane, busyLanes) =>
+      await this.pool.serve(isShared ? maxClusterSlots : jobs, jobs, (lane, busyLanes) =>
         this.#mayStartRun(busyLanes, isShared) ? this.#takeRun(lane, isShared) : null,
       );
       // An investigation starts processes of its own, and there must never be more than `jobs`.
@@ -206,7 +224,7 @@ class Search {
     return busyLanes <= Math.min(this.#takenSteps / stepsPerLane.taken, left / stepsPerLane.left);
   }
 
-  async #takeRun(lane: Lane, isShared: boolean): Promise<void> {
+  async #takeRun(lane: ClusterSlot, isShared: boolean): Promise<void> {
     const number = this.#startedRuns++;
     const random = new Random(this.#seeds.drawInteger(2 ** 32));
     const options = { ...this.#runOptions, sendsAhead: isShared && maySendAhead(this.hello) };
@@ -235,10 +253,10 @@ class Search {
     if (scenario !== undefined) return this.#sweep.planMoves(random, createRun);
     const run = createRun(origin?.drawSetup(random) ?? this.#drawSetup(random));
     const nemesis = new Nemesis(run, random, this.#guide, this.#may);
-    return { nemesis, drive: () => origin?.drive(nemesis) ?? takeFirstMoves(nemesis) };
+    return { nemesis, drive: () => origin?.drive(nemesis) ?? runInitialActions(nemesis) };
   }
 
-  #noteRun({ run, ingredients }: Nemesis, isShared: boolean): void {
+  #noteRun({ run, usedFeatures: ingredients }: Nemesis, isShared: boolean): void {
     this.options.onRun?.(run, ingredients);
     this.#statistics.addRun(run);
     this.#rejectUncountableRounds(run);
@@ -246,7 +264,7 @@ class Search {
     if (run.violation !== undefined) this.#failures.add(run, this.#takenSteps, isShared);
   }
 
-  async #repeat(lane: Lane, run: Run, isShared: boolean): Promise<void> {
+  async #repeat(lane: ClusterSlot, run: Run, isShared: boolean): Promise<void> {
     const repeat = await replaySchedule(lane, run.schedule, this.#runOptions, "similar");
     if (repeat.violation?.death === undefined) this.#statistics.addRepeat(run, repeat);
     if (repeat.violation !== undefined) this.#failures.add(repeat, this.#takenSteps, isShared);

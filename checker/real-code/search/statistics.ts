@@ -4,7 +4,12 @@ import { findDifference, type RunDifference } from "#checker/real-code/failures/
 import { recordRun } from "#checker/real-code/failures/record.ts";
 import type { OptionalField } from "#checker/real-code/run/properties.ts";
 import type { Observation, RecoveryCost, Run } from "#checker/real-code/run/run.ts";
-import { exerciseTests, riskySituations, visitEffects, type Effect } from "#checker/real-code/random/effects.ts";
+import {
+  exerciseTests,
+  riskySituations,
+  visitEffects,
+  type Effect,
+} from "#checker/real-code/random/effects.ts";
 
 export interface WorstCase {
   runs: number;
@@ -101,7 +106,7 @@ export class Statistics {
       if (riskySituations[i]!.test(effect)) this.situations[i]! += 1;
   }
 
-  #countAnswer({ order: { op }, before, after, clientEvents }: Observation): void {
+  #countAnswer({ command: { op }, before, after, clientEvents }: Observation): void {
     const { exercised, fields, commandsByOp } = this;
     if (op !== "tick" && op !== "deliver") commandsByOp.set(op, (commandsByOp.get(op) ?? 0) + 1);
     if (clientEvents.acked?.length) fields.add("acked");
@@ -122,7 +127,7 @@ export class Statistics {
   }
 }
 
-const isLeaderRestart = ({ order, before, wasStalled }: Observation): boolean =>
+const isLeaderRestart = ({ command: order, before, wasStalled }: Observation): boolean =>
   order.op === "restart" && before.isLeader && !wasStalled;
 
 function raiseWorstCase(worst: WorstCase, { elections, ticks }: RecoveryCost): void {

@@ -10,7 +10,7 @@ import { parseTrace } from "#checker/api.ts";
 import type { CheckReport } from "#checker/model-check/check/report/schema.ts";
 import {
   addCheckFlags,
-  readQuestions,
+  readCheckRequests,
   type CheckFlags,
 } from "#checker/cli/commands/check-flags.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
@@ -22,7 +22,7 @@ function ask(flags: string, variants = ["etcd-3.4"]) {
   const command = addCheckFlags(new Command().exitOverride()).parse(flags.split(" "), {
     from: "user",
   });
-  return readQuestions(variants, command.opts<CheckFlags>());
+  return readCheckRequests(variants, command.opts<CheckFlags>());
 }
 
 test.for([

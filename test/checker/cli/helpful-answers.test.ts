@@ -5,7 +5,7 @@ import { join } from "node:path";
 import { describe, expect, test } from "vitest";
 
 import { check } from "#checker/api.ts";
-import { formatCheckScreen } from "#checker/cli/output/check-output.ts";
+import { formatCheckOutput } from "#checker/cli/output/check-output.ts";
 import { chooseHint } from "#checker/cli/output/hints.ts";
 import { checkOnThisThread } from "#checker/library/check-variant.ts";
 import { buildRow, livelock, mine } from "#test/checker/model-check/check/report/rows.ts";
@@ -111,7 +111,7 @@ describe("a user's scenario that is too large", () => {
 
   slowTest("stays unknown if it passes with the shortest timeout, and says so", async () => {
     const row = await ask("etcd-3.6", "ElectionRounds");
-    const screen = formatCheckScreen([row], { elapsedMs: 0 });
+    const screen = formatCheckOutput([row], { elapsedMs: 0 });
     expect(screen).toMatch(/^UNKNOWN/);
     expect(chooseHint(row)).toMatch(/--election-tick 3 .* ElectionRounds holds/);
   });
@@ -120,7 +120,7 @@ describe("a user's scenario that is too large", () => {
     const neverWins = writeStep(
       'return rules.electionTick === 3 && isMessage(input, "MsgVoteResp") ? ignore(node) : base(node, input, rules);',
     );
-    const screen = formatCheckScreen([await ask(neverWins, "ElectionRounds")], { elapsedMs: 0 });
+    const screen = formatCheckOutput([await ask(neverWins, "ElectionRounds")], { elapsedMs: 0 });
     expect(screen.split("\n\n")[0]).toMatch(/^FAIL[^]*election-tick=3/);
   });
 });

@@ -9,7 +9,7 @@ import { formatReportNote, formatValidationReport } from "#checker/cli/output/va
 import type {
   IncidentReport,
   OutageSummary,
-  RemedyTable,
+  MitigationTable,
 } from "#checker/analysis/incident/schema.ts";
 import { upgradeGuideUrl } from "#checker/analysis/incident/wording/advice.ts";
 import { recoveryGuideLink } from "#checker/analysis/incident/wording/unexplained.ts";
@@ -136,7 +136,7 @@ test("the name of a log cannot control the terminal", () => {
 
 const match = { result: "found", ...say("Matched.", 1) } as const;
 const row = { id: "none", variant: "etcd-3.4", mean: null, p99: null } as const;
-const remedies: RemedyTable = {
+const remedies: MitigationTable = {
   rows: [
     { ...row, label: "as it was", verdict: "violated", worstCase: "livelock" },
     { ...row, label: "PreVote", verdict: "holds", worstCase: "1 round", mean: "2 s", p99: "4 s" },

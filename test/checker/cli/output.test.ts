@@ -14,7 +14,7 @@ import {
 } from "#checker/cli/output/layout.ts";
 import { minimalFiles } from "#checker/cli/output/minimal-files.ts";
 import { formatSplitTable, formatTerminalTable } from "#checker/cli/output/table.ts";
-import { highlightAnswer, terminalColors } from "#checker/cli/output/terminal.ts";
+import { highlightVerdict, terminalColors } from "#checker/cli/output/terminal.ts";
 import { buildModel } from "#checker/model-check/options/setup.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { escapeControlCharacters } from "#traces/util/escape.ts";
@@ -55,7 +55,7 @@ test.for([
 });
 
 test("each line of an answer is indented by its margin and its word, without the colors", () => {
-  vi.spyOn(highlightAnswer, "fail").mockImplementation((word) => `<${word}>`);
+  vi.spyOn(highlightVerdict, "fail").mockImplementation((word) => `<${word}>`);
   expect(formatVerdict("fail", "one\ntwo", "  ")).toEqual(["  <FAIL>  one", "        two"]);
 });
 

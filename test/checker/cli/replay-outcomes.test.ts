@@ -10,9 +10,9 @@ import { afterLimit } from "#checker/verdict/decide-verdict.ts";
 import type { Result } from "#checker/model-check/check/result.ts";
 import * as traceInput from "#checker/cli/commands/trace-input.ts";
 import {
-  formatReplayAnswer,
+  formatReplayVerdict,
   formatReplayTable,
-  type ReplayAnswer,
+  type ReplayVerdict,
 } from "#checker/cli/output/replay-report.ts";
 import * as otherVariant from "#checker/library/replay/other-variant.ts";
 import * as verify from "#checker/library/replay/verify.ts";
@@ -142,7 +142,7 @@ test.for<[string, Result]>([
 ])("with a finite counterexample, a variant %s", ([headline, result]) => {
   const trace: Trace = { ...start, claim: { ...panic.trace!.claim, property: "NoPanic" } };
   const row = buildRow("etcd-3.5", [result], { properties: ["NoPanic"] });
-  const lines = formatReplayAnswer({ ...row, trace }, null, undefined);
+  const lines = formatReplayVerdict({ ...row, trace }, null, undefined);
   expect(lines[0]).toContain(`etcd-3.5 ${headline}`);
   expect(lines.at(-1)!.startsWith("To search other")).toBe(result.verdict !== "violated");
 });
@@ -153,14 +153,14 @@ test.for([
 ] as const)("a search on %s also shows the steps that differ: %s", ([variant, differs]) => {
   const row = buildRow(variant, [stable], { properties: [stable.property] });
   const comparison = otherVariant.compareSteps(example, row.question.variant);
-  const screen = formatReplayAnswer({ ...row, trace: example }, comparison, undefined).join(" ");
+  const screen = formatReplayVerdict({ ...row, trace: example }, comparison, undefined).join(" ");
   expect(/repeated too\. The first event that differs/.test(screen)).toBe(differs);
   expect(screen).not.toContain("No step");
 });
 
 const finite: Trace = { ...start, claim: { kind: "counterexample", property: "NoPanic" } };
 
-function buildAnswer(trace: Trace, ...results: Result[]): ReplayAnswer {
+function buildAnswer(trace: Trace, ...results: Result[]): ReplayVerdict {
   const row = buildRow("etcd-3.5", results, { properties: [stable.property] });
   return { ...row, question: { ...row.question, label: "a.json" }, trace };
 }
@@ -180,7 +180,7 @@ test.for([
       ...answer.question,
       variant: { ...variant, rules: { ...variant.rules, fsync } },
     };
-    const screen = flatten(formatReplayAnswer({ ...answer, question }, null, undefined));
+    const screen = flatten(formatReplayVerdict({ ...answer, question }, null, undefined));
     expect(screen.includes("does not say when it syncs")).toBe(hasCaveat);
   },
 );
@@ -229,13 +229,13 @@ test.for<[string, Trace, Result[], RegExp]>([
   const comparison = { trace: start, positions: [0, 1] };
   const answer = buildAnswer({ ...trace, steps: start.steps }, ...results);
   expect(
-    flatten(formatReplayAnswer(answer, comparison, { directory: "out", traces: files })),
+    flatten(formatReplayVerdict(answer, comparison, { directory: "out", traces: files })),
   ).toMatch(expected);
 });
 
 test("the answer has the details of a step that differs", () => {
   const comparison = { trace: start, positions: [0, null] };
-  expect(flatten(formatReplayAnswer(buildAnswer(finite, safe), comparison, undefined))).toMatch(
+  expect(flatten(formatReplayVerdict(buildAnswer(finite, safe), comparison, undefined))).toMatch(
     /at step 2\. step 2 trace .* replay Skipped/,
   );
 });

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { attempt } from "es-toolkit";
 import { expect, test } from "vitest";
 
-import { readLastWords } from "#checker/real-code/protocol/error-output.ts";
+import { parseErrorOutput } from "#checker/real-code/protocol/error-output.ts";
 import { runWithoutDefaults } from "#test/checker/cli/in-process.ts";
 import { pollUntil, spawnQuorate } from "#test/support/processes.ts";
 import { slowTest } from "#test/support/suite.ts";
@@ -231,5 +231,5 @@ test.for([
   ],
   ["any other program", "one\n\u001b[31mgiving up\u001b[0m\n", "giving up"],
 ])("the cause of a death is found in the output of %s", ([, output, cause]) => {
-  expect(readLastWords(output!).cause).toBe(cause);
+  expect(parseErrorOutput(output!).cause).toBe(cause);
 });

@@ -7,8 +7,8 @@ import { lastIndexOf } from "#checker/real-code/run/member-state.ts";
 import type { Run } from "#checker/real-code/run/run.ts";
 import type { Step } from "#checker/real-code/run/schedule.ts";
 import type { SearchOptions } from "#checker/real-code/search/search.ts";
-import { sweepFaultNames } from "#checker/real-code/injection/faults.ts";
-import { sweepScenarios } from "#checker/real-code/injection/scenarios.ts";
+import { injectedFaultNames } from "#checker/real-code/injection/faults.ts";
+import { injectionScenarios } from "#checker/real-code/injection/scenarios.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
 import { extendedTest, slowTest } from "#test/support/suite.ts";
 import { neededBy } from "#test/tools/real-code/needed-by.ts";
@@ -42,7 +42,7 @@ function listStepsBeforeRestart({ steps }: Run): string {
 
 const onlyFaults = (...names: string[]): SearchOptions["without"] => [
   "random",
-  ...sweepFaultNames
+  ...injectedFaultNames
     .filter((name) => !names.includes(name))
     .map((name) => `sweep/${name}` as const),
 ];
@@ -96,7 +96,9 @@ slowTest.for([
   const logLengths = runs
     .filter(({ ingredients }) => ingredients === "a write,lost write")
     .map(({ run }) => {
-      const restart = run.observations.findIndex(({ order }) => order.step?.op === "restart");
+      const restart = run.observations.findIndex(
+        ({ command: order }) => order.step?.op === "restart",
+      );
       const past = run.observations.slice(0, restart + 1);
       const states = [1, 2].map((id) => past.findLast(({ member }) => member === id)!.after);
       return `${past.at(-1)!.member}: ${states.map(({ log }) => lastIndexOf(log!)).join()}`;
@@ -129,10 +131,10 @@ slowTest("each scenario comes about, and each fault strikes", async (context) =>
   const options = { seed: getTestSeed(context), steps: 30_000 };
   const { runs, sweep } = await collectRuns(textbookCommand("plain"), options);
   const reached = sweep!.scenarios.filter(({ cameAbout }) => cameAbout);
-  expect(reached.map(({ name }) => name)).toStrictEqual(sweepScenarios.map(({ name }) => name));
+  expect(reached.map(({ name }) => name)).toStrictEqual(injectionScenarios.map(({ name }) => name));
 
   const struck = new Set(runs.flatMap(({ ingredients }) => ingredients.split(",")));
-  expect(sweepFaultNames.filter((name) => !struck.has(name))).toStrictEqual([]);
+  expect(injectedFaultNames.filter((name) => !struck.has(name))).toStrictEqual([]);
   expect(sumBy(sweep!.scenarios, ({ tried }) => tried)).toBeLessThan(runs.length);
 });
 
@@ -225,8 +227,10 @@ slowTest(
     expect(unwrap(out)).toMatch(
       /Never the scenarios .*"catching up by snapshot".* a snapshot that arrives/,
     );
-    const missed = sweepScenarios.filter(({ name }) => unwrap(out).includes(`"${name}"`));
-    expect(unwrap(out)).toContain(`moments of ${sweepScenarios.length - missed.length} scenarios`);
+    const missed = injectionScenarios.filter(({ name }) => unwrap(out).includes(`"${name}"`));
+    expect(unwrap(out)).toContain(
+      `moments of ${injectionScenarios.length - missed.length} scenarios`,
+    );
     expect(unwrap(out)).toMatch(
       /Not checked snapshots, which no answer has shown after \d+ requests/,
     );
@@ -277,7 +281,7 @@ slowTest("what is left out is in no run", async (context) => {
 
 test("the benchmark has a bug for each fault", () => {
   const measured = Object.keys(neededBy).filter((name) => name.startsWith("sweep/"));
-  expect(measured).toStrictEqual(sweepFaultNames.map((name) => `sweep/${name}`).sort());
+  expect(measured).toStrictEqual(injectedFaultNames.map((name) => `sweep/${name}`).sort());
 });
 
 test.for([

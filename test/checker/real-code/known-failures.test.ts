@@ -13,11 +13,11 @@ import {
 } from "#checker/real-code/failures/identity.ts";
 import type { SavedRun } from "#checker/real-code/failures/saved-run.ts";
 import { hideArguments } from "#checker/real-code/protocol/hide-arguments.ts";
-import { readLastWords, readPanic } from "#checker/real-code/protocol/error-output.ts";
+import { parseErrorOutput, readPanic } from "#checker/real-code/protocol/error-output.ts";
 import type { TestReport } from "#checker/real-code/report/schema.ts";
 import { listCoverage } from "#checker/real-code/report/wording.ts";
 import { describePanic } from "#checker/real-code/run/panics.ts";
-import type { TaskName } from "#checker/real-code/run/schedule.ts";
+import type { LivenessGoalName } from "#checker/real-code/run/schedule.ts";
 import { runWithoutDefaults } from "#test/checker/cli/in-process.ts";
 import { extendedTest, slowTest } from "#test/support/suite.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
@@ -97,7 +97,7 @@ test.for([
   ["cut (a.js)", "Error: logged\n    at f (a.js:1:1)\nError: gap\n    at cut (a.js:2:1)"],
   [undefined, "Error: logged\n    at f (a.js:1:1)\nTypeError: gap"],
 ] as const)("the place %s is found in the output of a process that dies", ([place, output]) => {
-  expect(readLastWords(output).place).toBe(place);
+  expect(parseErrorOutput(output).place).toBe(place);
 });
 
 test.for([
@@ -188,7 +188,11 @@ slowTest("a bug that only lies near a known failure is new", async (context) => 
 });
 
 test("a cluster that is stuck with a member down, or after a change, covers none without that", () => {
-  const identifyStuck = (op: "propose" | "remove", down: number[], tasks: TaskName[] = []) => {
+  const identifyStuck = (
+    op: "propose" | "remove",
+    down: number[],
+    tasks: LivenessGoalName[] = [],
+  ) => {
     const run = new ScriptedRun();
     run.take(op, 1, {});
     run.stopFaults();

@@ -7,7 +7,7 @@ import { attempt } from "es-toolkit";
 import * as fc from "fast-check";
 import { expect, test } from "vitest";
 
-import { formatCommand, parseMemberAnswer } from "#checker/real-code/protocol/lines.ts";
+import { formatCommand, parseMemberResponse } from "#checker/real-code/protocol/lines.ts";
 import type { Command } from "#checker/real-code/protocol/schema.ts";
 import { pollUntil, spawnQuorate } from "#test/support/processes.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
@@ -40,7 +40,7 @@ test("a body comes back byte for byte", async (context) => {
           : `{ "${key}" : ${text} , "to":1,"type":"A"}`,
       );
       const line = `{"x":[{"body":7}],"sent":[${messages.join(", ")}],"applied":[],"leader":false}\r`;
-      const { sent } = parseMemberAnswer(line, command);
+      const { sent } = parseMemberResponse(line, command);
       const commands = sent!.map(({ body }) =>
         formatCommand({ ...command, message: { from: 2, body } }, 0),
       );

@@ -2,17 +2,17 @@
 
 import { describe, expect, test } from "vitest";
 
-import type { AdapterAnswer } from "#checker/real-code/protocol/schema.ts";
+import type { AdapterResponse } from "#checker/real-code/protocol/schema.ts";
 import { recover } from "#checker/real-code/run/liveness-check.ts";
 import type { Run } from "#checker/real-code/run/run.ts";
 import { drawTasks } from "#checker/real-code/random/liveness-phase.ts";
-import { Guide } from "#checker/real-code/random/coverage-map.ts";
+import { CoverageMap } from "#checker/real-code/random/coverage-map.ts";
 import { Nemesis } from "#checker/real-code/random/nemesis.ts";
 import { Statistics } from "#checker/real-code/search/statistics.ts";
 import { Random } from "#checker/core/random.ts";
 import { runScript, type ScriptLine } from "./script.ts";
 
-type Views = Record<number, Partial<AdapterAnswer>>;
+type Views = Record<number, Partial<AdapterResponse>>;
 
 /** Returns why the recovery fails after a change of members, with member 1 down. If it does not, that must be counted. */
 async function recoverWithout1(views: Views, ...history: ScriptLine[]) {
@@ -138,7 +138,7 @@ test.for([
   const { run } = await runScript([
     ["tick at 2", { voters: [2, 3], outgoing: outgoing as number[] }],
   ]);
-  const nemesis = new Nemesis(run, new Random(0), new Guide(), () => true);
+  const nemesis = new Nemesis(run, new Random(0), new CoverageMap(), () => true);
   expect(drawTasks(nemesis, () => 0)).toStrictEqual(tasks);
 });
 

@@ -1,12 +1,12 @@
 /** Takes a run through answers that a test dictates, so that a check can be tried without a library. */
 
-import type { Lane } from "#checker/real-code/protocol/pool.ts";
-import type { AdapterAnswer, Command, Hello } from "#checker/real-code/protocol/schema.ts";
+import type { ClusterSlot } from "#checker/real-code/protocol/pool.ts";
+import type { AdapterResponse, Command, Hello } from "#checker/real-code/protocol/schema.ts";
 import { Run } from "#checker/real-code/run/run.ts";
 import type { StepOp } from "#checker/real-code/run/schedule.ts";
 
 /** A command such as "propose 7 at 1", and what it changes in that member's answer. "deliver" takes the last message. */
-export type ScriptLine = readonly [command: string, changes?: Partial<AdapterAnswer>];
+export type ScriptLine = readonly [command: string, changes?: Partial<AdapterResponse>];
 
 /** Any message, which makes a member's term and vote known to others. */
 export const sends = { sent: [{ to: 1, type: "Message", body: 0 }] };
@@ -26,8 +26,8 @@ export async function runScript(
   appliesWrites = false,
 ) {
   const commands: Command[] = [];
-  const answers: Partial<AdapterAnswer>[] = [];
-  let changes: Partial<AdapterAnswer> | undefined;
+  const answers: Partial<AdapterResponse>[] = [];
+  let changes: Partial<AdapterResponse> | undefined;
   const answer = (command: Command): string => {
     const { op, member } = command;
     commands.push(command);
@@ -39,12 +39,12 @@ export async function runScript(
   const lane = { ask: (batch: readonly Command[]) => Promise.resolve(batch.map(answer)) };
 
   const run = new Run(
-    lane as unknown as Lane,
+    lane as unknown as ClusterSlot,
     { members: script.some(([command]) => command.includes("at 4")) ? 4 : 3, voters: 3, seed: 0 },
     {
       hello: { electionTicks: 2, network: "any", ops: [], ...hello },
       skip: [],
-      patience: 10,
+      livenessTimeouts: 10,
       budget: { left: Infinity },
     },
   );
@@ -55,7 +55,7 @@ export async function runScript(
       )!;
       changes = line[1];
       if (op === "deliver") await run.deliver(run.network.sent.at(-1)!, 0);
-      else await run.act(op as StepOp, Number(member), 0, Number(arg));
+      else await run.takeNewStep(op as StepOp, Number(member), 0, Number(arg));
     }
     changes = undefined;
     await drive?.(run);

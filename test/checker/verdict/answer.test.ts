@@ -4,7 +4,7 @@ import { expect, test } from "vitest";
 
 import { decide } from "#checker/verdict/decide.ts";
 import { formatResultsAsJunit, type ResultGroup } from "#checker/verdict/junit.ts";
-import { judgeAbsence } from "#checker/verdict/real-code.ts";
+import { judgeNonReproduction } from "#checker/verdict/real-code.ts";
 import { verdicts, type PropertyResult, type Verdict } from "#checker/verdict/result.ts";
 
 const about = (property: string, verdict: Verdict) => ({ property, verdict, message: verdict });
@@ -69,5 +69,5 @@ test.for([
   ["suspectedNearby", { nearby: [seen(0)] }],
   ["failedNearby", { nearby: [seen(0), seen(1)], isCutShort: true }],
 ] as const)("a saved failure that stays away is %s with %j", ([outcome, facts]) => {
-  expect(judgeAbsence({ ...absence, ...facts })).toBe(outcome);
+  expect(judgeNonReproduction({ ...absence, ...facts })).toBe(outcome);
 });

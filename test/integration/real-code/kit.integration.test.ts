@@ -8,7 +8,7 @@ import { join } from "node:path";
 import { afterAll, expect, test } from "vitest";
 
 import { isConfirmed } from "#checker/verdict/real-code.ts";
-import type { AdapterAnswer } from "#checker/real-code/protocol/schema.ts";
+import type { AdapterResponse } from "#checker/real-code/protocol/schema.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
 import { buildGoroutinesAdapter } from "#test/tools/real-code/build.ts";
@@ -21,14 +21,14 @@ const adapter = buildGoroutinesAdapter(directory);
 type Command = readonly [op: string, member: number, arg?: number];
 
 /** Starts a cluster, and returns the answers to the commands. Every election timeout is four ticks. */
-function ask(size: number, commands: readonly Command[], flags: string[] = []): AdapterAnswer[] {
+function ask(size: number, commands: readonly Command[], flags: string[] = []): AdapterResponse[] {
   const starts = Array.from({ length: size }, (_, i): Command => ["restart", i + 1]);
   const lines = [["reset", size, size], ...starts, ...commands].map(
     ([op, member, arg = 0]) => `${JSON.stringify({ op, cluster: 0, member, seed: 0, arg })}\n`,
   );
   const output = execFileSync(adapter, flags, { input: lines.join(""), encoding: "utf8" });
   const answers = output.trimEnd().split("\n");
-  return answers.slice(1 + size).map((line) => JSON.parse(line) as AdapterAnswer);
+  return answers.slice(1 + size).map((line) => JSON.parse(line) as AdapterResponse);
 }
 
 const ticks = (member: number, count: number) => Array<Command>(count).fill(["tick", member]);

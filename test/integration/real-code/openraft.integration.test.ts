@@ -9,7 +9,7 @@ import { once } from "es-toolkit";
 import { afterAll, expect } from "vitest";
 
 import { isConfirmed } from "#checker/verdict/real-code.ts";
-import type { AdapterAnswer } from "#checker/real-code/protocol/schema.ts";
+import type { AdapterResponse } from "#checker/real-code/protocol/schema.ts";
 import type { PropertyName } from "#checker/real-code/run/properties.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
@@ -25,12 +25,12 @@ const build = once(() => buildOpenraftAdapter(directory));
 type Command = readonly [op: string, arg?: number];
 
 /** Starts the first of `size` voters, gives it commands, and returns its last answer. */
-function ask(size: number, ...commands: readonly Command[]): AdapterAnswer {
+function ask(size: number, ...commands: readonly Command[]): AdapterResponse {
   const lines = [["reset", size] as const, ["restart"] as const, ...commands].map(([op, arg = 0]) =>
     JSON.stringify({ op, cluster: 0, member: op === "reset" ? size : 1, seed: 1, arg }),
   );
   const output = execFileSync(build(), { input: `${lines.join("\n")}\n`, encoding: "utf8" });
-  return JSON.parse(output.trimEnd().split("\n").at(-1)!) as AdapterAnswer;
+  return JSON.parse(output.trimEnd().split("\n").at(-1)!) as AdapterResponse;
 }
 
 const timeOut = Array<Command>(16).fill(["tick"]);

@@ -8,7 +8,7 @@ import { chunk } from "es-toolkit";
 import { describe, expect, test, type TestContext } from "vitest";
 
 import { isConfirmed } from "#checker/verdict/real-code.ts";
-import type { AdapterAnswer } from "#checker/real-code/protocol/schema.ts";
+import type { AdapterResponse } from "#checker/real-code/protocol/schema.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
 import { extendedTest } from "#test/support/suite.ts";
@@ -50,7 +50,10 @@ const start = (size: number): Command[] => [
 /** Eight ticks are the longest election timeout. */
 const timeOut = (member: number) => Array<Command>(8).fill(["tick", member]);
 
-function ask([program, ...args]: readonly string[], commands: readonly Command[]): AdapterAnswer[] {
+function ask(
+  [program, ...args]: readonly string[],
+  commands: readonly Command[],
+): AdapterResponse[] {
   const lines = commands.map(
     ([op, member, arg = 0]) => `${JSON.stringify({ op, cluster: 0, member, seed: 1, arg })}\n`,
   );
@@ -62,7 +65,7 @@ function ask([program, ...args]: readonly string[], commands: readonly Command[]
   return output
     .trimEnd()
     .split("\n")
-    .map((line) => JSON.parse(line) as AdapterAnswer);
+    .map((line) => JSON.parse(line) as AdapterResponse);
 }
 
 extendedTest("the kit for Java names the flag that it lacks", (context) => {

@@ -12,7 +12,7 @@ import { once, sumBy, uniq } from "es-toolkit";
 
 import type { TestReport } from "#checker/real-code/report/schema.ts";
 import type { Run } from "#checker/real-code/run/run.ts";
-import type { Ingredient } from "#checker/real-code/random/features.ts";
+import type { SearchFeature } from "#checker/real-code/random/features.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import { textbookCommand } from "#test/checker/real-code/toy.ts";
 import { bundledCliCommand } from "#test/support/processes.ts";
@@ -64,7 +64,7 @@ export async function measureAdapters(
         );
     }
 
-    const ingredients = (Object.keys(neededBy) as Ingredient[]).filter((ingredient) =>
+    const ingredients = (Object.keys(neededBy) as SearchFeature[]).filter((ingredient) =>
       names.includes(`without/${ingredient}`),
     );
     if (ingredients.length > 0) await measureNeeds(ingredients, plant, options);
@@ -124,7 +124,7 @@ async function measureFinds(
 
 /** Counts the runs that fail. The steps until the first one vary tenfold with the seed, and would hide the difference. */
 async function measureNeeds(
-  ingredients: readonly Ingredient[],
+  ingredients: readonly SearchFeature[],
   plant: (bug: string) => string[],
   { seeds, steps }: AdapterBenchmarkOptions,
 ): Promise<void> {
@@ -139,7 +139,7 @@ async function measureNeeds(
     const bug = neededBy[ingredient]!;
     const otherHalf = ingredient.startsWith("sweep/") ? "random" : "sweep";
     for (const seed of seeds) {
-      const countRuns = async (...without: Ingredient[]): Promise<number> => {
+      const countRuns = async (...without: SearchFeature[]): Promise<number> => {
         const options = { seed, steps, without, stopsAtFirst: false };
         return sumBy((await searchCommand(plant(bug), options)).failures, ({ runs }) => runs);
       };
@@ -156,8 +156,8 @@ async function measureNeeds(
 
 /** Both adapters are deterministic, so this spares the time that confirming and shrinking would take. */
 async function findFirstFailure(command: readonly string[], seed: number, steps: number) {
-  const origins = new Map<string | undefined, readonly Ingredient[]>();
-  const onRun = ({ violation }: Run, ingredients: readonly Ingredient[]) =>
+  const origins = new Map<string | undefined, readonly SearchFeature[]>();
+  const onRun = ({ violation }: Run, ingredients: readonly SearchFeature[]) =>
     origins.getOrInsert(violation?.key, ingredients);
   let isFound = false;
   const limits = new Limits({ hasEnded: () => isFound });

@@ -13,11 +13,14 @@ import { join } from "node:path";
 import { groupBy, isEqual, omit, Mutex, sortBy, sumBy } from "es-toolkit";
 
 import { isViolation } from "#checker/verdict/result.ts";
-import { decideAnswer, findCulprit } from "#checker/model-check/check/primary-failure.ts";
+import {
+  decideOverallVerdict,
+  findPrimaryFailure,
+} from "#checker/model-check/check/primary-failure.ts";
 import { afterEnd } from "#checker/verdict/decide-verdict.ts";
 import { ThreadPool } from "#checker/model-check/check/executors/threads.ts";
 import { planCheck } from "#checker/model-check/check/plan.ts";
-import { createQuestion } from "#checker/model-check/check/check-request.ts";
+import { createCheckRequest } from "#checker/model-check/check/check-request.ts";
 import { sortResults, type Result } from "#checker/model-check/check/result.ts";
 import { runCheck } from "#checker/model-check/check/run-plan.ts";
 import { leaveOpen, type Executor, type Task } from "#checker/model-check/check/task.ts";
@@ -130,8 +133,8 @@ async function detect(
   options: { seed: number; quick?: true },
   pool: ThreadPool,
 ): Promise<Detection> {
-  const plan = planCheck(createQuestion(variant, options));
-  const quickTasks = planCheck(createQuestion(variant, { ...options, quick: true })).tasks;
+  const plan = planCheck(createCheckRequest(variant, options));
+  const quickTasks = planCheck(createCheckRequest(variant, { ...options, quick: true })).tasks;
   const attempts: Attempt[] = [];
   const turn = new Mutex();
 
@@ -158,8 +161,8 @@ async function detect(
   };
 
   const row = await runCheck({ ...plan, tasks: plan.tasks.filter(looksForBugs) }, execute);
-  const answer = decideAnswer(row);
-  const culprit = findCulprit(row);
+  const answer = decideOverallVerdict(row);
+  const culprit = findPrimaryFailure(row);
   const detail = answer === "fail" ? culprit?.property : culprit?.reason?.split("\n")[0];
   return { answer, detail: detail ?? "", attempts };
 }

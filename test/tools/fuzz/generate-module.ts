@@ -2,7 +2,7 @@
 
 import { uniq } from "es-toolkit";
 
-import { rarely, sometimes, type Random } from "#checker/core/random.ts";
+import { lowChancePercent, evenChancePercent, type Random } from "#checker/core/random.ts";
 import type { Graph } from "#test/reference/graph.ts";
 import type { Cluster, Step } from "#test/reference/model.ts";
 
@@ -87,17 +87,19 @@ const writeConditions = [
 
 function generateRule(random: Random, steps: readonly Step[]): string {
   const conditions = uniq(steps.flatMap((step) => describeStep(step) ?? []));
-  const isWrite = conditions.length === 0 || random.happens(rarely);
+  const isWrite = conditions.length === 0 || random.chance(lowChancePercent);
   const tests = [random.pick(isWrite ? writeConditions : conditions)];
   const step = isWrite
     ? null
     : random.pick(steps.filter((each) => describeStep(each) === tests[0]));
   const fitting = step === null ? writeEffects : listEffects(step);
   const effect = random.pick(
-    fitting.length > 0 && random.happens(sometimes) ? fitting : anyEffects,
+    fitting.length > 0 && random.chance(evenChancePercent) ? fitting : anyEffects,
   );
-  if (step !== null && random.happens(rarely)) tests.push(`node.id === ${step.before.node.id}`);
-  if (!random.happens(sometimes)) return `if (${tests.join(" && ")})\n      return ${effect};`;
+  if (step !== null && random.chance(lowChancePercent))
+    tests.push(`node.id === ${step.before.node.id}`);
+  if (!random.chance(evenChancePercent))
+    return `if (${tests.join(" && ")})\n      return ${effect};`;
   const once = `update(${effect}, { own: { done: true } })`;
   return `if (${tests.join(" && ")} && !node.own.done)\n      return ${once};`;
 }
@@ -117,7 +119,7 @@ const helpers = [
 export function generateModule(random: Random, base: string, { edges }: Graph<Cluster>): string {
   const steps = uniq(edges.map(({ step }) => step));
   const rules = [generateRule(random, steps)];
-  if (random.happens(rarely)) rules.push(generateRule(random, steps));
+  if (random.chance(lowChancePercent)) rules.push(generateRule(random, steps));
   return `import { ${helpers.join(", ")} } from "quorate";
 export const variant = {
   extends: "${base}",

@@ -9,14 +9,14 @@ import { gzipSync } from "node:zlib";
 import * as fc from "fast-check";
 import { xoroshiro128plus } from "pure-rand/generator/xoroshiro128plus";
 
-import { createQuestion } from "#checker/model-check/check/check-request.ts";
+import { createCheckRequest } from "#checker/model-check/check/check-request.ts";
 import { formatJunitReport } from "#checker/model-check/check/report/junit.ts";
 import { runIncident } from "#checker/cli/commands/incident-run.ts";
 import { runReplayCommand } from "#checker/cli/commands/replay.ts";
 import { readTraceFile } from "#checker/cli/commands/trace-input.ts";
 import { validateFiles } from "#checker/cli/commands/validate-run.ts";
 import { exitCodes } from "#checker/cli/exit-codes.ts";
-import { formatCheckScreen } from "#checker/cli/output/check-output.ts";
+import { formatCheckOutput } from "#checker/cli/output/check-output.ts";
 import { traceExporters, verifyAndExportTrace } from "#checker/library/export-trace.ts";
 import { readScenarioFile } from "#checker/model-check/options/scenario-files.ts";
 import { resolveVariant } from "#checker/model-check/options/setup.ts";
@@ -234,7 +234,7 @@ async function fuzzReport(random: SeededRandom): Promise<string | null> {
     notes: [text()],
     bounds: { scenario: text() },
   } as const;
-  const question = { ...createQuestion(resolveVariant("etcd-3.6")), label: text() };
+  const question = { ...createCheckRequest(resolveVariant("etcd-3.6")), label: text() };
   const rows = [{ question, results: [result], besideBase: [] }];
 
   const xml = findCliOutcomeProblem(
@@ -244,7 +244,7 @@ async function fuzzReport(random: SeededRandom): Promise<string | null> {
   );
   const plain = {
     exit: 0,
-    out: escapeControlCharacters(formatCheckScreen(rows, { elapsedMs: 0, verbose: true })),
+    out: escapeControlCharacters(formatCheckOutput(rows, { elapsedMs: 0, verbose: true })),
     error: "",
   };
   return xml ?? findCliOutcomeProblem(plain, [0], "terminal");

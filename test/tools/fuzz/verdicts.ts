@@ -3,7 +3,7 @@
 import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
-import { Random, rarely, usually } from "#checker/core/random.ts";
+import { Random, lowChancePercent, highChancePercent } from "#checker/core/random.ts";
 import { resolveModelOptions } from "#checker/model-check/options/setup.ts";
 import {
   compare,
@@ -46,8 +46,8 @@ function generatePair(random: Random, directory: string): Pair {
     );
     if (model === null) continue;
     const graph = explore([model.initial], model.keyOf, model.listSuccessors, maxStates / 2);
-    if (graph.open.length > 0 && random.happens(usually)) continue;
-    if (random.happens(2 * rarely)) return { variant, scenario, ...options };
+    if (graph.open.length > 0 && random.chance(highChancePercent)) continue;
+    if (random.chance(2 * lowChancePercent)) return { variant, scenario, ...options };
     const module = join(directory, "variant.mjs");
     writeFileSync(module, generateModule(random, variant, graph));
     return { variant: module, scenario, ...options };

@@ -7,9 +7,9 @@
  * several seeds.
  */
 
-import type { Ingredient } from "#checker/real-code/random/features.ts";
+import type { SearchFeature } from "#checker/real-code/random/features.ts";
 
-export const neededBy: Readonly<Partial<Record<Ingredient, string>>> = {
+export const neededBy: Readonly<Partial<Record<SearchFeature, string>>> = {
   "random/backlog": "vote-ignores-unstable",
   "random/chase": "figure-8",
   "random/comeback": "match-survives-term",

@@ -9,7 +9,7 @@ import {
   isMessage,
   type VariantModule,
 } from "#checker/api.ts";
-import { stateAnswer } from "#checker/model-check/check/report/headline.ts";
+import { formatHeadline } from "#checker/model-check/check/report/headline.ts";
 import { findCase } from "#test/support/corpus.ts";
 import { planFor, runPlan, selectTasks } from "#test/support/plan.ts";
 import { extendedTest, slowTest } from "#test/support/suite.ts";
@@ -34,7 +34,7 @@ slowTest("a step that changes only own is shown, and so is the timeout of a tran
   const [cancellation, timeout] = withEvents(trace).events.slice(2);
   expect(trace.steps[cancellation!.steps[0]! - 1]!.differs).toEqual(["own"]);
   expect(timeout!.text).toBe("mn-0 gives up its transfer to mn-1, which has timed out");
-  expect(stateAnswer(outcome)).not.toContain("write");
+  expect(formatHeadline(outcome)).not.toContain("write");
 });
 
 slowTest("the request in a trap waits until a transfer has timed out", async () => {
@@ -120,5 +120,5 @@ slowTest("a member that wins and resigns in one step does not lose", async () =>
 
 extendedTest("shrinking lowers a huge initial term", async () => {
   const row = await runPlan(planFor(findCase("copycat-ca918d5"), { quick: true }));
-  expect(stateAnswer(row)).toMatch(/term 1\b/);
+  expect(formatHeadline(row)).toMatch(/term 1\b/);
 });

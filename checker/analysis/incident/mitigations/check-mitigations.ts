@@ -7,18 +7,18 @@
 import { isAboutSafety } from "#checker/verdict/result.ts";
 import { planCheck } from "#checker/model-check/check/plan.ts";
 import { runCheck } from "#checker/model-check/check/run-plan.ts";
-import { createQuestion, type Question } from "#checker/model-check/check/check-request.ts";
+import { createCheckRequest, type CheckRequest } from "#checker/model-check/check/check-request.ts";
 import { hasUnrecoveredRuns } from "#checker/model-check/check/result.ts";
 import type { Executor } from "#checker/model-check/check/task.ts";
-import type { CheckedRemedy, Remedy } from "#checker/analysis/incident/types.ts";
+import type { CheckedMitigation, Mitigation } from "#checker/analysis/incident/types.ts";
 import { toScenarioFile } from "#traces/format/scenario-file.ts";
 
 /** @param outageMs - The real outage's length, if it is known. The chance of so long a one is estimated. */
-export function checkRemedies(
-  remedies: readonly Remedy[],
+export function checkMitigations(
+  remedies: readonly Mitigation[],
   outageMs: number | null,
   execute: Executor,
-): Promise<CheckedRemedy[]> {
+): Promise<CheckedMitigation[]> {
   const checks = remedies.map(async (remedy) => {
     const { results } = await runCheck(planCheck(askAbout(remedy, outageMs)), execute);
     const findResult = (name: string) => results.find(({ property }) => property === name);
@@ -36,15 +36,15 @@ export function checkRemedies(
 }
 
 /** The rows whose state spaces are drawn. The others change only the timing, or start elsewhere. */
-const drawnRemedies: readonly Remedy["id"][] = ["none", "upgrade", "prevote"];
+const drawnRemedies: readonly Mitigation["id"][] = ["none", "upgrade", "prevote"];
 
 /** The table shows tenths of a second, for which a quarter of the usual simulation is enough. */
 const simulationEffort = 1 / 4;
 
-function askAbout(remedy: Remedy, outageMs: number | null): Question {
+function askAbout(remedy: Mitigation, outageMs: number | null): CheckRequest {
   const { id, label, variant, scenario } = remedy;
   const properties = ["EventuallyStableLeader", ...listFurtherProperties(remedy, outageMs)];
-  const question = createQuestion(variant, { scenario: toScenarioFile(scenario), properties });
+  const question = createCheckRequest(variant, { scenario: toScenarioFile(scenario), properties });
 
   // The executor's deadline covers the whole table, so no task has a time limit of its own.
   const options = { ...question.options, maxSeconds: Infinity };
@@ -55,7 +55,7 @@ function askAbout(remedy: Remedy, outageMs: number | null): Question {
 /** The slowest recovery needs the exact search, which takes minutes for more members. */
 const maxMembersForSlowest = 3;
 
-function listFurtherProperties({ id, scenario }: Remedy, outageMs: number | null): string[] {
+function listFurtherProperties({ id, scenario }: Mitigation, outageMs: number | null): string[] {
   switch (id) {
     case "none":
       return ["ElectionRounds", "safety", outageMs ? `RecoveryTime:${outageMs}ms` : "RecoveryTime"];

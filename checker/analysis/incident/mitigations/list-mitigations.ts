@@ -22,7 +22,7 @@ import {
   type EpisodeLine,
 } from "#checker/analysis/incident/reproduction/episodes.ts";
 import { deriveScenario } from "#checker/analysis/incident/reproduction/reproduce.ts";
-import type { Remedy } from "#checker/analysis/incident/types.ts";
+import type { Mitigation } from "#checker/analysis/incident/types.ts";
 import { builtInScenarios } from "#model/cluster/scenarios/catalog.ts";
 import type { Scenario } from "#model/cluster/scenarios/scenarios.ts";
 import { findBorrowedRules } from "#model/cluster/variants/borrowed-rules.ts";
@@ -30,7 +30,7 @@ import { noNode } from "#model/raft/ids.ts";
 import { defaultElectionMs, defaultTickMs } from "#checker/analysis/logs/history/timers.ts";
 
 /** Lists the remedies that apply, after the cluster as it was. The list is empty if none does. */
-export function listRemedies({ outage, settings, logs }: Analysis, match: Match): Remedy[] {
+export function listMitigations({ outage, settings, logs }: Analysis, match: Match): Mitigation[] {
   // In the model, all members tick alike.
   const heartbeats = new Set(settings.processes.flatMap((each) => each.settings.heartbeatMs ?? []));
   if (outage === null || heartbeats.size > 1 || logs.history.reset !== null) return [];
@@ -42,7 +42,7 @@ export function listRemedies({ outage, settings, logs }: Analysis, match: Match)
   const label = settings.isVersionStated
     ? `${release}, as it was`
     : `${release} (assumed), unchanged`;
-  const remedies: Remedy[] = [{ id: "none", label, variant, scenario }];
+  const remedies: Mitigation[] = [{ id: "none", label, variant, scenario }];
 
   const hasLongTimers = scenario.tickMs * scenario.electionTick > defaultElectionMs;
   if (hasLongTimers && hasEqualTimers(scenario) && !needsLongTimers(logs))
@@ -73,8 +73,11 @@ const hasEqualTimers = ({ memberOverrides = {} }: Scenario): boolean =>
   Object.values(memberOverrides).every(({ electionTick }) => electionTick === undefined);
 
 /** PreVote must not get the credit for another change, so an upgrade that it needs has a row of its own. */
-function listPreVoteRemedies({ server, variant: original }: Model, scenario: Scenario): Remedy[] {
-  const remedies: Remedy[] = [];
+function listPreVoteRemedies(
+  { server, variant: original }: Model,
+  scenario: Scenario,
+): Mitigation[] {
+  const remedies: Mitigation[] = [];
   // No server before 3.4 can enable PreVote. Only those releases word their logs as 3.1 does.
   const needsUpgrade = original.rules.wording === "3.1";
   const upgraded = needsUpgrade ? { ...server, version: "3.4", preVote: false } : server;

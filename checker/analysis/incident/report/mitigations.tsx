@@ -2,8 +2,8 @@
 
 import { RecoveryPlot } from "#checker/model-check/check/figures/recovery-plot.tsx";
 import { StateSpaces } from "#checker/model-check/check/figures/state-spaces.tsx";
-import type { RemedyRow } from "#checker/analysis/incident/schema.ts";
-import type { CheckedRemedy, Incident } from "#checker/analysis/incident/types.ts";
+import type { MitigationRow } from "#checker/analysis/incident/schema.ts";
+import type { CheckedMitigation, Incident } from "#checker/analysis/incident/types.ts";
 import type { Chapter } from "#checker/analysis/incident/wording/story.ts";
 import { CommandBlock } from "#traces/render/html/page-helpers.tsx";
 import { quoteForShell } from "#traces/util/shell.ts";
@@ -11,7 +11,7 @@ import { TableHead } from "./parts.tsx";
 import { fileNames, nameLivelock, traceNames } from "./traces.ts";
 
 /** `directory` is null if the page is saved alone. */
-export function Remedies({
+export function Mitigations({
   incident,
   directory,
 }: {
@@ -59,7 +59,10 @@ export function Remedies({
 const classByVerdict = { holds: "pass", violated: "fail", unknown: "unknown" };
 
 /** A livelock links to the page of its counterexample. */
-const renderRow = ({ id, label, verdict, worstCase, mean, p99 }: RemedyRow, hasLinks: boolean) => (
+const renderRow = (
+  { id, label, verdict, worstCase, mean, p99 }: MitigationRow,
+  hasLinks: boolean,
+) => (
   <tr key={id}>
     <th scope="row">{label}</th>
     <td class={classByVerdict[verdict]}>
@@ -75,12 +78,12 @@ const renderRow = ({ id, label, verdict, worstCase, mean, p99 }: RemedyRow, hasL
 );
 
 interface StateSpacesProps {
-  readonly remedies: readonly CheckedRemedy[];
+  readonly remedies: readonly CheckedMitigation[];
   /** The loops of the story keep their numbers in the pictures. */
   readonly chapters: readonly Chapter[];
 }
 
-export function RemedyStateSpaces({ remedies, chapters }: StateSpacesProps) {
+export function MitigationStateSpaces({ remedies, chapters }: StateSpacesProps) {
   const rows = remedies.flatMap(({ id, label, stableLeader: { picture } }) => {
     if (picture === undefined) return [];
     const loops = picture.stateSpace.loops.map((loop, i) => ({

@@ -16,7 +16,7 @@ import { Prose } from "#traces/render/html/page-helpers.tsx";
 import { Chart } from "./chart.tsx";
 import { MatchedEvents } from "./matched-events.tsx";
 import { Cited, Statements } from "./parts.tsx";
-import { Remedies, RemedyStateSpaces } from "./mitigations.tsx";
+import { Mitigations, MitigationStateSpaces } from "./mitigations.tsx";
 import type { IncidentReport, Statement } from "#checker/analysis/incident/schema.ts";
 import { traceNames } from "./traces.ts";
 import { buildTracks } from "./tracks.ts";
@@ -45,11 +45,11 @@ export function IncidentPage({ incident, directory, traces }: PageProps) {
       <Chart tracks={hasLinks ? tracks : tracks.map((track) => ({ ...track, links: [] }))} />
       <Story report={report} />
       {trace && <MatchedEvents trace={trace} files={files} hasLinks={hasLinks} />}
-      <Remedies incident={incident} directory={directory} />
+      <Mitigations incident={incident} directory={directory} />
       <Steps steps={listAllSteps(report)} />
       <Statements heading="What each member logged last" statements={lastFacts} files={files} />
       <Statements heading="All outages" statements={listNumberedOutages(report)} files={files} />
-      {hasLinks && <RemedyStateSpaces remedies={remedies} chapters={chapters} />}
+      {hasLinks && <MitigationStateSpaces remedies={remedies} chapters={chapters} />}
     </main>
   );
 }

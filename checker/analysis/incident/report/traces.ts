@@ -7,7 +7,7 @@
  *     unsafe           a violation of safety, if the model has one
  */
 
-import type { CheckedRemedy, Incident } from "#checker/analysis/incident/types.ts";
+import type { CheckedMitigation, Incident } from "#checker/analysis/incident/types.ts";
 import { listInputPaths } from "#checker/analysis/incident/wording/explanation.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { hideLocalPaths } from "#traces/util/files.ts";
@@ -15,7 +15,7 @@ import { hideLocalPaths } from "#traces/util/files.ts";
 export const traceNames = { match: "trace", preVote: "prevote", unsafe: "unsafe" };
 export const fileNames = { page: "index.html", trace: "trace.json", scenario: "scenario.json" };
 
-export const nameLivelock = (id: CheckedRemedy["id"], index: number): string =>
+export const nameLivelock = (id: CheckedMitigation["id"], index: number): string =>
   `livelock-${id}-${index + 1}`;
 
 export const isReportFileName = (name: string): boolean =>
@@ -47,7 +47,7 @@ export function listTraces({ match, remedies, analysis }: Incident): Map<string,
 
 function listLivelocks({
   stableLeader: { verdict, picture, trace },
-}: CheckedRemedy): readonly Trace[] {
+}: CheckedMitigation): readonly Trace[] {
   if (verdict !== "violated") return [];
   return picture?.loopTraces.length ? picture.loopTraces : [trace];
 }

@@ -6,8 +6,8 @@ import { listPhrases } from "#checker/model-check/check/bounds.ts";
 import { formatChance } from "#checker/model-check/check/report/estimate.ts";
 import { describeMean, formatSeconds } from "#checker/model-check/check/report/table.ts";
 import { boundsNewEntries } from "#checker/model-check/check/result.ts";
-import type { RemedyRow, RemedyTable } from "#checker/analysis/incident/schema.ts";
-import type { CheckedRemedy } from "#checker/analysis/incident/types.ts";
+import type { MitigationRow, MitigationTable } from "#checker/analysis/incident/schema.ts";
+import type { CheckedMitigation } from "#checker/analysis/incident/types.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
 import {
   formatCountWithNoun,
@@ -21,8 +21,8 @@ import { describeChanges } from "./advice.ts";
  * @param cluster - The advice that follows from its logs alone, and whether every member has PreVote. If the
  *   cause is unknown, it may be a slow disk, which shorter timers would make worse.
  */
-export function describeRemedies(
-  remedies: readonly CheckedRemedy[],
+export function describeMitigations(
+  remedies: readonly CheckedMitigation[],
   cluster: {
     readonly fixes: readonly string[];
     readonly hasPreVote: boolean;
@@ -30,7 +30,7 @@ export function describeRemedies(
     /** Such as "13 s". */
     readonly outageLength?: string | undefined;
   },
-): RemedyTable {
+): MitigationTable {
   const asItWas = remedies[0]!;
   const safety = judgeSafety(remedies);
   const latencyMs = remedies.find(({ recovery }) => recovery !== undefined)?.recovery?.latencyMs;
@@ -60,7 +60,7 @@ export function describeRemedies(
   };
 }
 
-function toRow(remedy: CheckedRemedy): RemedyRow {
+function toRow(remedy: CheckedMitigation): MitigationRow {
   const { id, label, variant, recovery } = remedy;
   return {
     id,
@@ -75,7 +75,7 @@ function toRow(remedy: CheckedRemedy): RemedyRow {
 function describeWorstCase({
   stableLeader,
   rounds,
-}: CheckedRemedy): Pick<RemedyRow, "verdict" | "worstCase"> {
+}: CheckedMitigation): Pick<MitigationRow, "verdict" | "worstCase"> {
   if (stableLeader.verdict === "violated") return { verdict: "violated", worstCase: "livelock" };
   if (stableLeader.verdict !== "holds") return { verdict: "unknown", worstCase: "unknown" };
 
@@ -87,8 +87,8 @@ function describeWorstCase({
 }
 
 /** An invariant that no execution puts to the test is no evidence of safety, so some other must hold. */
-function judgeSafety(remedies: readonly CheckedRemedy[]): {
-  verdict: RemedyTable["safety"];
+function judgeSafety(remedies: readonly CheckedMitigation[]): {
+  verdict: MitigationTable["safety"];
   text: string;
 } {
   const results = remedies.flatMap(({ safety }) => safety);
@@ -106,7 +106,7 @@ function judgeSafety(remedies: readonly CheckedRemedy[]): {
 }
 
 /** A search may end at its first livelock. Only a picture shows that it has gone on to the last state. */
-function describeExtent({ stableLeader: { verdict, picture } }: CheckedRemedy): string {
+function describeExtent({ stableLeader: { verdict, picture } }: CheckedMitigation): string {
   if (picture !== undefined) {
     const states = formatWithThousandsSeparators(
       sumBy(picture.stateSpace.boxes, (box) => box.states),
@@ -120,24 +120,27 @@ function describeExtent({ stableLeader: { verdict, picture } }: CheckedRemedy): 
 }
 
 /** The report says elsewhere how many members there are, and which timers they have. */
-function describeBounds({ stableLeader: { bounds } }: CheckedRemedy): string | null {
+function describeBounds({ stableLeader: { bounds } }: CheckedMitigation): string | null {
   if (bounds === undefined) return null;
   const phrases = listPhrases(pick(bounds, ["delay", "order", "skew", "events"]));
   return `The searches have ${formatList(phrases)}.`;
 }
 
-function describeLivelock({ stableLeader: { verdict } }: CheckedRemedy): string | null {
+function describeLivelock({ stableLeader: { verdict } }: CheckedMitigation): string | null {
   return verdict === "violated" ? "Elections can repeat forever, which is a livelock." : null;
 }
 
-function explainUnknownRows(remedies: readonly CheckedRemedy[]): string[] {
+function explainUnknownRows(remedies: readonly CheckedMitigation[]): string[] {
   const results = remedies.flatMap(({ stableLeader, safety }) => [stableLeader, ...safety]);
   const reasons = results.flatMap(({ verdict, reason }) => (verdict === "unknown" && reason) || []);
   return reasons.slice(0, 1).map((reason) => `Some results are unknown: ${reason}.`);
 }
 
 /** Says how the real outage compares with the simulated ones, since the table's figures can be far below it. */
-function describeChance({ recovery }: CheckedRemedy, length: string | undefined): string | null {
+function describeChance(
+  { recovery }: CheckedMitigation,
+  length: string | undefined,
+): string | null {
   const tail = recovery?.atLeast[0];
   if (tail === undefined || length === undefined) return null;
   const chance = `the chance of ${length} or more is ${formatChance(tail.chance)}`;
@@ -151,7 +154,7 @@ function describeChance({ recovery }: CheckedRemedy, length: string | undefined)
 /** A change counts as helpful if it cuts the mean outage to at most this fraction. */
 const helpfulFraction = 0.8;
 
-function doDefaultTimersHelp(remedies: readonly CheckedRemedy[]): boolean {
+function doDefaultTimersHelp(remedies: readonly CheckedMitigation[]): boolean {
   const [beforeMs, afterMs] = ["none", "timers"].map(
     (wanted) => remedies.find(({ id }) => id === wanted)?.recovery?.meanMs?.value,
   );

@@ -1,7 +1,7 @@
 /** Defines what one search for violations of invariants is asked, and builds the model that it explores. */
 
 import type { Limits } from "#checker/core/explore/limits.ts";
-import type { Announce } from "#checker/core/findings/method.ts";
+import type { ReportPartialResult } from "#checker/core/findings/method.ts";
 import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
 import { withObservationFor } from "#checker/core/properties/user-code/user-property.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
@@ -13,7 +13,7 @@ export interface InvariantRequest {
   readonly setup: ModelSetup;
   readonly properties: readonly ClusterInvariant[];
   readonly limits: Limits;
-  readonly announce?: Announce | undefined;
+  readonly announce?: ReportPartialResult | undefined;
 }
 
 export interface InvariantModel extends InvariantRequest {

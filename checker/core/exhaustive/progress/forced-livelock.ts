@@ -36,7 +36,7 @@ import {
   type Property,
 } from "#checker/core/properties/properties.ts";
 import { findForcedCycles, withinEndComponents } from "./fairness.ts";
-import { searchFrom, type SearchAnswer } from "./search-from.ts";
+import { searchFrom, type SearchOutcome } from "./search-from.ts";
 import { flagStatesWhere, toGoalKey } from "./state-flags.ts";
 
 export const forcedLivelockNote =
@@ -68,12 +68,12 @@ export function confirmForcedLivelock(
 function searchForcedViolation(
   execution: ModelExecution,
   property: NonNullable<LivenessProperty>,
-): SearchAnswer {
+): SearchOutcome {
   // A user's condition may read what the abstraction hides.
   const abstraction = property.kind === "eventually" ? "none" : "progress";
   const boundsHit = new Set<string>();
 
-  function decide(explored: ClusterSearchResult): SearchAnswer {
+  function decide(explored: ClusterSearchResult): SearchOutcome {
     for (const { kind } of explainBoundsHit(explored)) boundsHit.add(kind);
     return hasForcedViolation(explored, execution, property) ? "shown" : "undecided";
   }

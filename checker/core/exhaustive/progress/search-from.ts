@@ -12,7 +12,7 @@ import { Exploration } from "#checker/core/explore/search.ts";
 import { TermNormalizationError } from "#checker/core/variant-steps/step-call.ts";
 import { findCollisionLabels } from "./fairness.ts";
 
-export type SearchAnswer = "shown" | "refuted" | "undecided";
+export type SearchOutcome = "shown" | "refuted" | "undecided";
 
 /** A search from the states of a trace gives up at this size, after some seconds. */
 const maxStates = 1_000_000;
@@ -28,9 +28,9 @@ export function searchFrom(
   setup: ModelSetup,
   initial: readonly ClusterState[],
   excludedLabels: number,
-  decide: (explored: ClusterSearchResult) => SearchAnswer,
+  decide: (explored: ClusterSearchResult) => SearchOutcome,
   reductions: SearchConfigOverrides = { abstraction: "progress" },
-): SearchAnswer {
+): SearchOutcome {
   const searchConfig = overrideSearchConfig(setup.searchConfig, { symmetry: false, ...reductions });
   const cluster = createReducedCluster({ ...setup, searchConfig });
   const system = { ...excludeSteps(cluster, excludedLabels), initial };

@@ -16,7 +16,7 @@ import { judgeTrace } from "#checker/core/confirm.ts";
 import { readAskedSetup } from "#checker/core/exhaustive/traces/asked-settings.ts";
 import { recoveryTimeEstimateSchema } from "#checker/core/findings/recovery-estimate.ts";
 import { stateSpaceSchema } from "#checker/core/findings/state-space.ts";
-import { findPremise } from "#checker/core/properties/implications.ts";
+import { findPrerequisite } from "#checker/core/properties/implications.ts";
 import { findProperty } from "#checker/core/properties/properties.ts";
 import { comparisonSchema } from "#checker/model-check/methods/comparison/figures.ts";
 import { findClaimedInvariant } from "#checker/model-check/modules/declarations/design.ts";
@@ -112,7 +112,7 @@ function isAboutTask(trace: Trace, name: string, task: Task): boolean {
   const property = findClaimedInvariant(trace) ?? findProperty(name);
   const isInvariant = property !== null && ["safety", "reads", "user"].includes(property.kind);
   if (skipped.includes(name) || !(properties.includes(name) || isInvariant)) return false;
-  const premise = property === null ? undefined : findPremise(property);
+  const premise = property === null ? undefined : findPrerequisite(property);
   if (trace.claim.property !== name && trace.claim.property !== premise?.name) return false;
 
   const recorded = readAskedSetup(trace);

@@ -8,7 +8,7 @@
 
 import { omit } from "es-toolkit";
 
-import type { Question } from "#checker/model-check/check/check-request.ts";
+import type { CheckRequest } from "#checker/model-check/check/check-request.ts";
 import { buildModel } from "#checker/model-check/options/setup.ts";
 import { createInitialProgress } from "#model/cluster/scenarios/initial-leader.ts";
 import { listMemberSpecs } from "#model/cluster/scenarios/initial-state.ts";
@@ -18,7 +18,7 @@ import type { PeerProgress } from "#model/raft/node.ts";
 import { formatList } from "#traces/util/format.ts";
 
 /** Returns a note for each kind of change, with the members that it concerns. */
-export function describeChangedRecords({ variant, options }: Question): string[] {
+export function describeChangedRecords({ variant, options }: CheckRequest): string[] {
   if (options.set === undefined) return [];
   const setup = buildModel(variant, options);
   const members = listScenarioMembers(setup.scenario);

@@ -18,14 +18,14 @@ import { basename, dirname, join } from "node:path";
 import { attempt, omit, uniq } from "es-toolkit";
 
 import { isViolation } from "#checker/verdict/result.ts";
-import type { Question } from "#checker/model-check/check/check-request.ts";
+import type { CheckRequest } from "#checker/model-check/check/check-request.ts";
 import {
   hasSuspectedRun,
   sortResults,
   type Result,
   type Row,
 } from "#checker/model-check/check/result.ts";
-import { findCulprit } from "#checker/model-check/check/primary-failure.ts";
+import { findPrimaryFailure } from "#checker/model-check/check/primary-failure.ts";
 import { eventuallyRecovers } from "#checker/core/properties/recovery.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { sanitizeFileName, serializeQuorateDocument } from "#traces/format/write.ts";
@@ -47,7 +47,7 @@ const checkFileName =
   /^(index\.html|report\.json|junit\.xml|trace\.json|(row-\d+-)?(worse\.(html|json)|stuck\.json)|row-\d+\.json|row-\d+(-loop-\d+)?\.html)$/;
 
 /** Returns a path such as traces-out/etcd-3.4-vs-etcd-3.5. */
-export function nameDirectory(rows: readonly { readonly question: Question }[]): string {
+export function nameDirectory(rows: readonly { readonly question: CheckRequest }[]): string {
   const variants = uniq(rows.map(({ question }) => question.variant.name));
   return join("traces-out", sanitizeFileName(variants.join("-vs-")));
 }
@@ -74,13 +74,13 @@ export const findStuckRun = (row: Row): Trace | undefined =>
   findCounterexample(row) ? undefined : sortResults(row.results).find(hasStuckRun)?.trace;
 
 export function findCounterexample(row: Row): Trace | undefined {
-  const culprit = findCulprit(row);
+  const culprit = findPrimaryFailure(row);
   return culprit && isViolation(culprit) ? culprit.trace : undefined;
 }
 
 /** Returns the execution behind an answer: the counterexample, or the way into a suspected state. */
 export function findShownTrace(row: Row): Trace | undefined {
-  const culprit = findCulprit(row);
+  const culprit = findPrimaryFailure(row);
   return culprit && hasSuspectedRun(culprit) ? culprit.trace : findCounterexample(row);
 }
 

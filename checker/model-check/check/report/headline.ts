@@ -3,11 +3,14 @@
 import { difference, union, uniq } from "es-toolkit";
 
 import { codeCoverage, unmeasuredObject } from "#checker/verdict/coverage.ts";
-import type { Answer } from "#checker/verdict/decide.ts";
+import type { OverallVerdict } from "#checker/verdict/decide.ts";
 import { isAboutSafety, isViolation } from "#checker/verdict/result.ts";
-import { decideAnswer, findCulprit } from "#checker/model-check/check/primary-failure.ts";
+import {
+  decideOverallVerdict,
+  findPrimaryFailure,
+} from "#checker/model-check/check/primary-failure.ts";
 import { describeBug } from "#checker/model-check/check/known-bugs.ts";
-import { isAboutOneScenario, type Question } from "#checker/model-check/check/check-request.ts";
+import { isAboutOneScenario, type CheckRequest } from "#checker/model-check/check/check-request.ts";
 import {
   curesLivelock,
   isInTable,
@@ -32,14 +35,14 @@ import { nameBlamed } from "#checker/model-check/check/rollout/rollout-lines.ts"
 import { coversOneScenario } from "./table.ts";
 
 /** Returns what follows PASS, FAIL or UNKNOWN, as in "mine violates NoPanic: mn-1 panics.". */
-export function stateAnswer(row: Row): string {
+export function formatHeadline(row: Row): string {
   const { question } = row;
   const { label, named, options } = question;
   const isOneScenario = coversOneScenario(row);
   const subject = isOneScenario ? label : withChanges(label, question);
   const scenario = isOneScenario ? ` in ${nameScenario([row])}` : "";
 
-  const culprit = findCulprit(row);
+  const culprit = findPrimaryFailure(row);
   const { name, rollout } = question.variant;
   /** Puts other words in place of a rollout's name, and keeps the options that follow it. */
   const rename = (words: string) => words + subject.slice(name.length);
@@ -146,8 +149,8 @@ function stateDifference(row: Row): string {
  * Returns the first line of a screen or a page. It has an answer unless it states a finding, as a comparison
  * of one scenario and an estimate do.
  */
-export function stateHeadline(rows: readonly Row[]): { answer?: Answer; text: string } {
-  const answer = decideAnswer(...rows);
+export function stateHeadline(rows: readonly Row[]): { answer?: OverallVerdict; text: string } {
+  const answer = decideOverallVerdict(...rows);
   if (rows.length > 1) {
     if (isOnlyEstimated(rows) && rows.every(findComparison))
       return { text: "Each change was compared with its base." };
@@ -157,7 +160,7 @@ export function stateHeadline(rows: readonly Row[]): { answer?: Answer; text: st
       isOnlyEstimated(rows) || rows.every(({ question }) => isAboutOneScenario(question));
     return { ...(!isFinding && { answer }), text: stateComparison(rows) };
   }
-  const text = stateAnswer(rows[0]!);
+  const text = formatHeadline(rows[0]!);
   return isOnlyEstimated(rows) ? { text } : { answer, text };
 }
 
@@ -165,8 +168,8 @@ export function stateHeadline(rows: readonly Row[]): { answer?: Answer; text: st
 function countAnswers(rows: readonly Row[]): string {
   const areVariants = rows.every(({ question }) => question.label === question.variant.name);
   const all = `${rows.length} ${areVariants ? "variants" : "rows"}`;
-  const answer = decideAnswer(...rows);
-  const count = rows.filter((row) => decideAnswer(row) === answer).length;
+  const answer = decideOverallVerdict(...rows);
+  const count = rows.filter((row) => decideOverallVerdict(row) === answer).length;
   switch (answer) {
     case "fail":
       return `${count} of ${all} ${count === 1 ? "violates" : "violate"} a property.`;
@@ -177,10 +180,10 @@ function countAnswers(rows: readonly Row[]): string {
   }
 }
 
-/** Like {@link stateAnswer}, but for one suite of several. No counterexample follows, so it names a known bug. */
-export function stateRowAnswer(row: Row): string {
+/** Like {@link formatHeadline}, but for one suite of several. No counterexample follows, so it names a known bug. */
+export function formatRowHeadline(row: Row): string {
   const bug = findShownBug(row);
-  if (bug === undefined) return stateAnswer(row);
+  if (bug === undefined) return formatHeadline(row);
   return `${withChanges(row.question.label, row.question)} ${describeBug(bug)}.`;
 }
 
@@ -194,7 +197,7 @@ export function stateComparison(rows: readonly Row[]): string {
 }
 
 /** A scenario may list its own properties, and then nothing is known about the others. */
-const listOwnProperties = ({ named, options }: Question): readonly string[] =>
+const listOwnProperties = ({ named, options }: CheckRequest): readonly string[] =>
   named.length > 0 ? [] : (resolveScenario(options.scenario ?? "rejoin").properties ?? []);
 
 function compareRows(rows: readonly Row[]): string {
@@ -210,7 +213,7 @@ function compareRows(rows: readonly Row[]): string {
   )
     return `only ${listLabels(stable)} always ${stable.length === 1 ? "elects" : "elect"} a stable leader`;
 
-  const byOutcome = Map.groupBy(rows, (row) => describeOutcome(findCulprit(row)));
+  const byOutcome = Map.groupBy(rows, (row) => describeOutcome(findPrimaryFailure(row)));
   const clauses = [...byOutcome].map(([outcome, alike]) => {
     if (alike.length === rows.length) return `every row ${outcome}`;
     return alike.length === 1
@@ -221,13 +224,13 @@ function compareRows(rows: readonly Row[]): string {
 }
 
 const alwaysElectsLeader = (row: Row): boolean =>
-  findCulprit(row) === undefined &&
+  findPrimaryFailure(row) === undefined &&
   row.results.some(
     ({ property, verdict }) => property === eventuallyStableLeader.name && verdict === "holds",
   );
 
 function failsByLivelock(row: Row): boolean {
-  const culprit = findCulprit(row);
+  const culprit = findPrimaryFailure(row);
   return culprit !== undefined && isLivelock(culprit);
 }
 
@@ -266,12 +269,12 @@ function nameScenario(rows: readonly Row[]): string {
 }
 
 /** The suite gives a module another form of rejoin if it excludes the usual one. */
-const findScenario = (question: Question) =>
+const findScenario = (question: CheckRequest) =>
   isAboutOneScenario(question)
     ? resolveScenario(question.options.scenario ?? "rejoin")
     : buildAskedSetup(question).scenario;
 
-const withChanges = (text: string, { changes }: Question): string =>
+const withChanges = (text: string, { changes }: CheckRequest): string =>
   changes.length === 0 ? text : `${text} with ${changes.join(", ")}`;
 
 /**
@@ -280,7 +283,7 @@ const withChanges = (text: string, { changes }: Question): string =>
  */
 function warnOfInstantMessages(rows: readonly Row[]): string {
   const results = rows
-    .filter((row) => decideAnswer(row) !== "fail")
+    .filter((row) => decideOverallVerdict(row) !== "fail")
     .flatMap((row) => row.results)
     .filter(({ property, bounds }) => bounds && property !== codeCoverage);
   const ofUser = results.filter(({ property }) => !findProperty(property));

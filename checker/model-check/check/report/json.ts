@@ -12,8 +12,8 @@ import { compact, omit, pick, sortBy, sumBy, uniq } from "es-toolkit";
 import { isViolation, verdicts } from "#checker/verdict/result.ts";
 import { formatBounds, type Bounds } from "#checker/model-check/check/bounds.ts";
 import {
-  decideAnswer,
-  findCulprit,
+  decideOverallVerdict,
+  findPrimaryFailure,
   selectForEachProperty,
 } from "#checker/model-check/check/primary-failure.ts";
 import {
@@ -48,7 +48,7 @@ export function buildReport(rows: readonly Row[], saved?: SavedFiles): CheckRepo
   return {
     format: "quorate-report",
     version: 6,
-    verdict: decideAnswer(...rows),
+    verdict: decideOverallVerdict(...rows),
     summary: rows.map((row) => summarizeRow(row, saved)),
     ...(saved && { traceDirectory: saved.directory }),
     results: rows.flatMap((row) => listSearchResults(row, saved)),
@@ -56,7 +56,7 @@ export function buildReport(rows: readonly Row[], saved?: SavedFiles): CheckRepo
 }
 
 export function summarizeRow(row: Row, saved?: SavedFiles): RowSummary {
-  const culprit = findCulprit(row);
+  const culprit = findPrimaryFailure(row);
   const properties = selectForEachProperty(row.results).map(
     (result) => [result.property, summarizeProperty(result, row, saved)] as const,
   );
@@ -65,7 +65,7 @@ export function summarizeRow(row: Row, saved?: SavedFiles): RowSummary {
   return {
     label: row.question.label,
     variant: row.question.variant.name,
-    verdict: decideAnswer(row),
+    verdict: decideOverallVerdict(row),
     ...(culprit && { culprit: culprit.property }),
     ...pickDefined(row, ["baseFailure"]),
     ...(unsupported.length > 0 && { unsupported }),

@@ -10,7 +10,10 @@ import { compact } from "es-toolkit";
 
 import { formatResultsAsJunit, type WordedResult } from "#checker/verdict/junit.ts";
 import { isViolation } from "#checker/verdict/result.ts";
-import { findCulprit, selectForEachProperty } from "#checker/model-check/check/primary-failure.ts";
+import {
+  findPrimaryFailure,
+  selectForEachProperty,
+} from "#checker/model-check/check/primary-failure.ts";
 import type { Result, Row } from "#checker/model-check/check/result.ts";
 import { formatCounterexample } from "#traces/render/counterexample.ts";
 import { endSentence } from "#traces/util/format.ts";
@@ -36,7 +39,7 @@ function wordResult(result: Result, row: Row): WordedResult {
   const finding = compact([`${describeCell(result)} ${result.search.where}`, result.reason]).join(
     ": ",
   );
-  const isCulprit = result === findCulprit(row);
+  const isCulprit = result === findPrimaryFailure(row);
   const ofBase = isCulprit ? describeBaseFailure(row, result) : "";
   const message = ofBase === "" ? finding : endSentence(finding) + ofBase;
   const events = isCulprit && isViolation(result) ? formatCounterexample(result.trace) : [];

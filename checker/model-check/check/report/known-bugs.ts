@@ -3,7 +3,7 @@
 import { compact } from "es-toolkit";
 
 import { isAboutSafety, isViolation } from "#checker/verdict/result.ts";
-import { findCulprit } from "#checker/model-check/check/primary-failure.ts";
+import { findPrimaryFailure } from "#checker/model-check/check/primary-failure.ts";
 import { describeBug, listFoundBugs } from "#checker/model-check/check/known-bugs.ts";
 import type { Row } from "#checker/model-check/check/result.ts";
 import { hasReason } from "#checker/core/findings/finding.ts";
@@ -60,7 +60,7 @@ export function describeKnownBug(row: Row): string | null {
     return `This is the known bug ${shown.report}, which was fixed in ${shown.fixedIn}.`;
 
   // No single rule is to blame for a livelock or a lost write, so the bugs are only named beside it.
-  const culprit = findCulprit(row);
+  const culprit = findPrimaryFailure(row);
   if (coversOneScenario(row) || culprit === undefined) return null;
   const isLarge = base === undefined && question.options.members !== undefined;
   if (isLarge && !rules.preVote && !(isViolation(culprit) && isAboutSafety(culprit)))
@@ -75,7 +75,7 @@ export function findShownBug(row: Row): BugFix | undefined {
   const { base, release } = row.question.variant;
   if (base !== undefined || release?.patch === undefined) return undefined;
   const fix = findNextBugFix(release.minor, release.patch);
-  const culprit = findCulprit(row);
+  const culprit = findPrimaryFailure(row);
   if (fix === null || culprit === undefined || !isViolation(culprit)) return undefined;
   return isFixedBy(fix, culprit.trace, row) ? fix : undefined;
 }

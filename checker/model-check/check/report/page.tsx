@@ -6,21 +6,24 @@ import type { Verdict } from "#checker/verdict/result.ts";
 import { RecoveryPlot } from "#checker/model-check/check/figures/recovery-plot.tsx";
 import { StateSpaces } from "#checker/model-check/check/figures/state-spaces.tsx";
 import type { Row } from "#checker/model-check/check/result.ts";
-import { decideAnswer, findCulprit } from "#checker/model-check/check/primary-failure.ts";
+import {
+  decideOverallVerdict,
+  findPrimaryFailure,
+} from "#checker/model-check/check/primary-failure.ts";
 import type { StateSpace } from "#checker/core/findings/state-space.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { Prose } from "#traces/render/html/page-helpers.tsx";
 import { renderDocument } from "#traces/render/html/page.tsx";
-import { stateHeadline, stateRowAnswer } from "./headline.ts";
+import { stateHeadline, formatRowHeadline } from "./headline.ts";
 import { describeExtent, describeFigures, findComparison } from "./comparison.ts";
 import { contrastRows } from "./differences.ts";
 import {
   describeScenarioBounds,
-  explainStar,
+  explainAssumptionMarker,
   introduceDefaultScenario,
   listDetails,
   listNotes,
-  recommendPlainCheck,
+  recommendDefaultCheck,
 } from "./remarks.ts";
 import { listSearchLines } from "./search-lines.ts";
 import { coversOneScenario, describeCell, tabulate } from "./table.ts";
@@ -40,8 +43,8 @@ export async function renderResultPage(rows: readonly Row[], pages: Pages): Prom
     tabulate(rows).titles.length > 0 && introduceDefaultScenario(rows),
     ...contrastRows(rows),
     ...rows.flatMap(listNotes),
-    rows.length > 1 && recommendPlainCheck(rows),
-    explainStar(rows.flatMap(({ results }) => results)),
+    rows.length > 1 && recommendDefaultCheck(rows),
+    explainAssumptionMarker(rows.flatMap(({ results }) => results)),
   ]);
 
   return await renderDocument(
@@ -149,14 +152,14 @@ function Suites({ rows, pages }: { readonly rows: readonly Row[]; readonly pages
   return (
     <>
       {rows.map((row) => {
-        const trace = findCulprit(row)?.trace;
+        const trace = findPrimaryFailure(row)?.trace;
         const page = trace && pages.get(trace);
         return (
           <>
             <p>
-              {hasVerdicts && <strong>{decideAnswer(row).toUpperCase()}</strong>}
+              {hasVerdicts && <strong>{decideOverallVerdict(row).toUpperCase()}</strong>}
               {hasVerdicts && " · "}
-              <Prose text={stateRowAnswer(row)} /> {page && <a href={page}>Counterexample</a>}
+              <Prose text={formatRowHeadline(row)} /> {page && <a href={page}>Counterexample</a>}
             </p>
             <SearchLines row={row} />
           </>

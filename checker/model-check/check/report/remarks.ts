@@ -4,7 +4,10 @@ import { compact, isEqual, isNumber, maxBy, omit, partition, pickBy, sum, uniq }
 
 import { isAboutSafety, isViolation, type Verdict } from "#checker/verdict/result.ts";
 import { formatBounds, formatTicks, type Bounds } from "#checker/model-check/check/bounds.ts";
-import { findCulprit, listCulprits } from "#checker/model-check/check/primary-failure.ts";
+import {
+  findPrimaryFailure,
+  listPrimaryFailures,
+} from "#checker/model-check/check/primary-failure.ts";
 import {
   boundsNewEntries,
   hasOwnBound,
@@ -202,7 +205,7 @@ function formatSharedBounds(results: readonly Result[], namesTimeout: boolean): 
 }
 
 /** Explains the star in "holds*" by naming what was assumed. Returns null if no result has one. */
-export function explainStar(results: readonly Result[]): string | null {
+export function explainAssumptionMarker(results: readonly Result[]): string | null {
   const assumptions = uniq(results.flatMap(({ assumes = [] }) => assumes));
   if (assumptions.length === 0) return null;
   const sentences = assumptions.map(
@@ -214,7 +217,7 @@ export function explainStar(results: readonly Result[]): string | null {
 /** Returns the sentences about one row that neither the first line nor the table has. */
 export function listNotes(row: Row): string[] {
   const { label, isCompared } = row.question;
-  const culprit = findCulprit(row);
+  const culprit = findPrimaryFailure(row);
   const problems = listUnexplained(row).map((result) => stateProblem(label, result));
 
   // A note such as "a member can panic" matters wherever it was made. A violation matters more.
@@ -248,7 +251,7 @@ const standsAlone = ({ method, search }: Result): boolean =>
 
 /** Lists the problems whose reason the first line does not give. */
 function listUnexplained(row: Row): Result[] {
-  const [culprit, ...others] = listCulprits(row);
+  const [culprit, ...others] = listPrimaryFailures(row);
   if (culprit === undefined) return [];
   const undecided = others.filter(
     (each) => isInTable(each.search) && !isViolation(each) && each.reason !== culprit.reason,
@@ -267,7 +270,7 @@ function listScenarioGaps(row: Row): string[] {
   const { verdict, search, reason } = selectWeakest(searches);
   if (searches.every((each) => each.verdict === verdict) && verdict === "not checked")
     return [`${search.id} was not checked, because ${reason}`];
-  return searches.every(missesChange) && findCulprit(row) === undefined
+  return searches.every(missesChange) && findPrimaryFailure(row) === undefined
     ? [`the change never ran ${search.where}`]
     : [];
 }
@@ -365,7 +368,7 @@ export function nameUnit({
 }
 
 /** Warns that a comparison has only searched one scenario of a change. Returns null if no row is one. */
-export function recommendPlainCheck(rows: readonly Row[]): string | null {
+export function recommendDefaultCheck(rows: readonly Row[]): string | null {
   const changes = rows
     .map(({ question }) => question.variant)
     .filter(({ base }) => base !== undefined)

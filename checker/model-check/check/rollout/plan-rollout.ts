@@ -18,13 +18,13 @@ import { formatList } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { listMemberStates } from "#checker/model-check/check/suite/allowed-clusters.ts";
 import { leaderLast } from "./restarts.ts";
-import type { Question } from "#checker/model-check/check/check-request.ts";
+import type { CheckRequest } from "#checker/model-check/check/check-request.ts";
 import type { Row, SearchName } from "#checker/model-check/check/result.ts";
 import { shortRejoin, type SearchLister } from "#checker/model-check/check/suite/searches.ts";
 import type { Task } from "#checker/model-check/check/task.ts";
 
 /** Returns the question about the new variant alone. */
-export const askAboutNew = (question: Question): Question => ({
+export const askAboutNew = (question: CheckRequest): CheckRequest => ({
   ...question,
   variant: question.variant.rollout!.to,
 });
@@ -89,7 +89,7 @@ export function toRowOfNew({ question, results, besideBase }: Row): Row {
 }
 
 /** @throws UsageError if an option selects one scenario, or a named property has no meaning in a mixture. */
-export function rejectInRollout({ variant, options, named, customProperties }: Question): void {
+export function rejectInRollout({ variant, options, named, customProperties }: CheckRequest): void {
   // In one scenario, members would be upgraded at any moment, which correct designs need not survive unharmed.
   const option = [...scenarioOptionNames, "preVote" as const].find(
     (name) => options[name] !== undefined,

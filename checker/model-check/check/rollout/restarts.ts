@@ -55,14 +55,14 @@ export const anyOrder = forEachLeader({
 /** All members but one may be upgraded. An election or one transfer may then give the mixture another leader. */
 const mixtures = { upgrades: "anyOrder", transfers: 1 } as const;
 
-export const anyMixture = forEachLeader({
+export const anyVersionMix = forEachLeader({
   ...mixtures,
   name: rolloutIds.anyMixture,
   where: "while nothing fails",
 });
 
 /** A module may derive its timers from the timeout, so that a mixture works with one and fails with another. */
-export const anyMixtureWithDefaultTimeout = forEachLeader({
+export const anyVersionMixWithDefaultTimeout = forEachLeader({
   ...mixtures,
   name: rolloutIds.defaultTimeout,
   where: "with etcd's default timeout, while nothing fails",
@@ -79,7 +79,7 @@ export const writeAfterFirstRestart = withSettledWrite(
   }),
 );
 
-export const writeInAnyMixture = withSettledWrite(
+export const writeInAnyVersionMix = withSettledWrite(
   forEachLeader({ ...mixtures, name: rolloutIds.anyWrite, where: "in a healthy mixture" }),
 );
 

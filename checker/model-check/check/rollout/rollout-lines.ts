@@ -15,7 +15,7 @@ import { formatBounds, listPhrases } from "#checker/model-check/check/bounds.ts"
 import { rolloutIds } from "./restarts.ts";
 import { leftBehindId } from "./plan-rollout.ts";
 import type { Result, Row } from "#checker/model-check/check/result.ts";
-import { findPremise } from "#checker/core/properties/implications.ts";
+import { findPrerequisite } from "#checker/core/properties/implications.ts";
 import { eventuallyCommitted } from "#checker/core/properties/progress-properties.ts";
 import { findProperty, safetyProperties } from "#checker/core/properties/properties.ts";
 import { listModuleInvariants } from "#checker/core/variant-steps/loaded-module.ts";
@@ -305,7 +305,7 @@ function report(subject: string, results: Results, describe: (searched: Results)
 
 function namePremise({ property }: Result): string[] {
   const known = findProperty(property);
-  return compact([known && findPremise(known)?.name]);
+  return compact([known && findPrerequisite(known)?.name]);
 }
 
 /** The safety invariants share one name if all of them are there. */

@@ -34,12 +34,12 @@ import {
 import { minServerElectionTick } from "#checker/model-check/options/timers.ts";
 import { rejoinAfterRollout } from "./plan-rollout.ts";
 import {
-  anyMixture,
-  anyMixtureWithDefaultTimeout,
+  anyVersionMix,
+  anyVersionMixWithDefaultTimeout,
   anyOrder,
   leaderLast,
   writeAfterFirstRestart,
-  writeInAnyMixture,
+  writeInAnyVersionMix,
   writeInPair,
 } from "./restarts.ts";
 
@@ -55,11 +55,11 @@ const chain = [stable, rounds, "StepDowns", "EventuallyFollowed", catchesUp, saf
 const generatedMixtures = (part: "first" | "rest") => generatedStarts(part, minServerElectionTick);
 
 /** The user's timers apply to every search, so this one would only repeat `anyMixture`. */
-const defaultTimeout = unless(setsTimers, upTo(2_000_000, anyMixtureWithDefaultTimeout));
+const defaultTimeout = unless(setsTimers, upTo(2_000_000, anyVersionMixWithDefaultTimeout));
 
 // These give up at a number of states.
 const firstWrite = upTo(500_000, writeAfterFirstRestart);
-const anyWrite = upTo(1_500_000, writeInAnyMixture);
+const anyWrite = upTo(1_500_000, writeInAnyVersionMix);
 
 /**
  * All but the first begin with only old members. The plain check of the new variant precedes them (see
@@ -75,7 +75,7 @@ export const quickRolloutSuite: readonly SuiteLine[] = [
   [writeInPair,                    [commits],                     attempt],
   [firstTarget(memberDown),        [stable, commits, reachable],  required],
   [generatedMixtures("first"),     [stable, commits],             attempt],
-  [firstTarget(anyMixture),        ["StepDowns:0"],               required],
+  [firstTarget(anyVersionMix),        ["StepDowns:0"],               required],
   [firstTarget(leaderLast),        chain,                         required],
   [firstTarget(firstWrite),        [commits],                     attempt],
 ];
@@ -89,7 +89,7 @@ export const rolloutSuite: readonly SuiteLine[] = [
   [generatedMixtures("rest"),      [stable, commits],             attempt],
   [firstTarget(splitVotes),        [stable],                      attempt],
   [otherTargets(leaderLast),       chain,                         required],
-  [otherTargets(anyMixture),       ["StepDowns:0"],               required],
+  [otherTargets(anyVersionMix),       ["StepDowns:0"],               required],
   [firstTarget(anyWrite),          [commits],                     attempt],
   [firstTarget(defaultTimeout),    ["StepDowns:0"],               attempt],
   [firstTarget(anyOrder),          chain,                         attempt],
@@ -104,5 +104,5 @@ const unreducedChain: SearchLister = (question) =>
 export const rolloutDeciders: readonly Decider[] = [
   [leaderLast,                                     ["safety", "counter", "progress"]],
   [unreducedChain,                                 ["user"]],
-  [anyMixture,                                     ["transfer"]],
+  [anyVersionMix,                                     ["transfer"]],
 ];

@@ -19,7 +19,7 @@ import { resolveSetupRules, type ModelSetup } from "#model/cluster/setup.ts";
 import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import { memoizeByObject } from "#model/memoize.ts";
 import { noNode } from "#model/raft/ids.ts";
-import type { Question } from "#checker/model-check/check/check-request.ts";
+import type { CheckRequest } from "#checker/model-check/check/check-request.ts";
 
 export const usualSize = 3;
 
@@ -27,7 +27,7 @@ export const usualSize = 3;
 const otherSizes = [3, 4, 5, 6, 7, 2];
 
 /** Lists the sizes that a search may have, the best first. With `--members`, there is only that one. */
-const listSizes = ({ options }: Question, preferred: readonly number[]): number[] =>
+const listSizes = ({ options }: CheckRequest, preferred: readonly number[]): number[] =>
   options.members === undefined ? union(preferred, otherSizes) : [options.members];
 
 /**
@@ -45,7 +45,7 @@ export function isAllowed(setup: ModelSetup): boolean {
  * else with another size. If there is none, it returns the usual form, which skip-reasons.ts then reports.
  */
 export function selectAllowedSetup(
-  question: Question,
+  question: CheckRequest,
   build: (members: number) => ModelSetup,
 ): ModelSetup {
   const sizes = listSizes(question, [usualSize]);
@@ -98,7 +98,7 @@ function listArrangements(setup: ModelSetup): ModelSetup[] {
 const probes = 50;
 
 /** Like {@link listSizes}, but without those of which the module allows no cluster, unless that leaves none. */
-export function listAllowedSizes(question: Question, preferred: readonly number[]): number[] {
+export function listAllowedSizes(question: CheckRequest, preferred: readonly number[]): number[] {
   const sizes = listSizes(question, preferred);
   if (sizes.length === 1) return sizes;
   const allowed = intersection(sizes, probeSizes(question.variant));
@@ -124,7 +124,7 @@ export function allowsSize(variant: RaftVariant, size: number): boolean {
  * the first that it does allow. The search passes over excluded states, and reports the sizes that it ran.
  */
 export function selectSampledSizes(
-  question: Question,
+  question: CheckRequest,
   preferred: readonly number[],
 ): readonly number[] {
   const first = listAllowedSizes(question, preferred)[0]!;

@@ -51,7 +51,7 @@ import {
   selectSampledSizes,
 } from "./allowed-clusters.ts";
 import type { SkipReason } from "#checker/verdict/decide-verdict.ts";
-import { isAboutOneScenario, type Question } from "#checker/model-check/check/check-request.ts";
+import { isAboutOneScenario, type CheckRequest } from "#checker/model-check/check/check-request.ts";
 import type { SearchName } from "#checker/model-check/check/result.ts";
 import type { Task } from "#checker/model-check/check/task.ts";
 
@@ -67,11 +67,11 @@ export interface Search extends Pick<
   readonly mayExceedTiming?: true;
 }
 
-export type SearchLister = (question: Question) => Search[];
+export type SearchLister = (question: CheckRequest) => Search[];
 
 /** Limits searches to some questions. */
 export const when =
-  (applies: (question: Question) => boolean, searches: SearchLister): SearchLister =>
+  (applies: (question: CheckRequest) => boolean, searches: SearchLister): SearchLister =>
   (question) =>
     applies(question) ? searches(question) : [];
 
@@ -125,7 +125,7 @@ export const ofBase =
  *
  * @throws UsageError if an option does not fit the scenario, or has no effect in it.
  */
-export function buildAskedSetup(question: Question, defaults: ModelOptions = {}): ModelSetup {
+export function buildAskedSetup(question: CheckRequest, defaults: ModelOptions = {}): ModelSetup {
   const { variant } = question;
   const options = { ...defaults, ...pick(question.options, modelOptionNames) };
   if (isAboutOneScenario(question))
@@ -136,14 +136,14 @@ export function buildAskedSetup(question: Question, defaults: ModelOptions = {})
 }
 
 /** Builds a model of the suite, with the size and the timers that the user has given. */
-export function buildSuiteSetup(question: Question, defaults: ModelOptions): ModelSetup {
+export function buildSuiteSetup(question: CheckRequest, defaults: ModelOptions): ModelSetup {
   const size = pick(question.options, ["members"]);
   return buildModel(question.variant, { ...defaults, ...size, ...resolveTimers(question) });
 }
 
 /** The same, but in a form that a module allows. */
 function buildAllowedSetup(
-  question: Question,
+  question: CheckRequest,
   defaults: Omit<ModelOptions, "scenario"> & { scenario: ScenarioName },
 ): ModelSetup {
   const { minMembers } = initialStatesByScenario[defaults.scenario];
@@ -153,7 +153,7 @@ function buildAllowedSetup(
 }
 
 /** Scenarios differ in their timers. So if the user sets one, every scenario of the suite gets both. */
-function resolveTimers(question: Question): ModelOptions {
+function resolveTimers(question: CheckRequest): ModelOptions {
   if (!setsTimers(question)) return {};
   const { electionTick, tickMs } = withTimers(resolveScenario("rejoin"), question.options);
   if (electionTick < minStableElectionTick && !asksOnlyInvariants(question))
@@ -164,12 +164,12 @@ function resolveTimers(question: Question): ModelOptions {
 }
 
 /** No livelock can violate those. */
-function asksOnlyInvariants({ named, customProperties }: Question): boolean {
+function asksOnlyInvariants({ named, customProperties }: CheckRequest): boolean {
   const ofUser = customProperties.filter(({ kind }) => kind === "user").map(({ name }) => name);
   return named.length > 0 && named.every((name) => name === "safety" || ofUser.includes(name));
 }
 
-export const setsTimers = ({ options }: Question): boolean =>
+export const setsTimers = ({ options }: CheckRequest): boolean =>
   timerOptionNames.some((name) => options[name] !== undefined);
 
 // Every interleaving of one scenario
@@ -408,7 +408,7 @@ export const catchUpIn =
 
 /** The same for any initial state. */
 export function runUntilCaughtUp(
-  question: Question,
+  question: CheckRequest,
   setup: ModelSetup,
   { id, where }: Pick<SearchName, "id" | "where">,
 ): Search {
@@ -441,7 +441,7 @@ const streamSpacing = 100_003;
 const usualElectionTicks = [2, 2, 2, 2, 3, 4, 5, 10];
 
 function drawSample(
-  question: Question,
+  question: CheckRequest,
   { steps, stream, ...sample }: Sample,
   usualSteps: number,
 ): SampleScope {
@@ -460,25 +460,25 @@ function drawSample(
 }
 
 /** Skew and delay can each take twice their bound off a lease, so a shorter timeout leaves none. */
-function listTimedElectionTicks({ variant }: Question): number[] {
+function listTimedElectionTicks({ variant }: CheckRequest): number[] {
   const timing = findDeclaredTiming(variant.rules);
   if (timing === undefined) return [];
   const margin = 2 * (timing.skew + (timing.delay ?? 0));
   return [margin + 1, margin + 2, margin + 3, 2 * margin + 1, 10];
 }
 
-function selectElectionTicks(question: Question, usual: readonly number[]): readonly number[] {
+function selectElectionTicks(question: CheckRequest, usual: readonly number[]): readonly number[] {
   const { electionTick } = resolveTimers(question);
   return electionTick === undefined ? usual : [electionTick];
 }
 
-function findTiming({ variant }: Question): Pick<NetworkModel, "skew" | "delay"> | undefined {
+function findTiming({ variant }: CheckRequest): Pick<NetworkModel, "skew" | "delay"> | undefined {
   const timing = findDeclaredTiming(variant.rules);
   return timing && { skew: timing.skew, delay: timing.delay ?? "async" };
 }
 
 /** Returns the model in which samples and proofs record their counterexamples. */
-const buildEmptyCluster = (question: Question, defaults: ModelOptions = {}): ModelSetup =>
+const buildEmptyCluster = (question: CheckRequest, defaults: ModelOptions = {}): ModelSetup =>
   withAnyNetwork(buildSuiteSetup(question, { ...defaults, scenario: "bootstrap" }));
 
 /** Returns a model that can repeat any random execution. */
@@ -553,14 +553,14 @@ export const againstBase: SearchLister = (question) => {
   return [withSkipReason({ name, scope, setup }, "undecidable", reason)];
 };
 
-function adviseOnSimulation(question: Question, setup: ModelSetup): string {
+function adviseOnSimulation(question: CheckRequest, setup: ModelSetup): string {
   if (asksForRequests(question)) return "leave out the requests";
   if (!hasFaults(setup) && (question.options.delay ?? "sync") !== "sync")
     return "use --latency instead of --delay";
   return "TimeToStableLeader gives the worst case, and a scenario can begin after the fault, as --scenario leader-down does";
 }
 
-const asksForRequests = ({ options }: Question): boolean =>
+const asksForRequests = ({ options }: CheckRequest): boolean =>
   listBudgets("request").some(({ name }) => options[name as keyof typeof options]);
 
 /** A fault may occur at any time, so it has no probability. A simulation simply makes no requests. */

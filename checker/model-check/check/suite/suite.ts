@@ -8,7 +8,7 @@
  */
 
 import { policies, type Policy } from "#checker/model-check/check/policy.ts";
-import { isAboutOneScenario, type Question } from "#checker/model-check/check/check-request.ts";
+import { isAboutOneScenario, type CheckRequest } from "#checker/model-check/check/check-request.ts";
 import {
   quickRolloutSuite,
   rolloutDeciders,
@@ -93,7 +93,7 @@ import {
 } from "./searches.ts";
 
 /** Returns what a check runs, in order, after any searches that the user has asked for. */
-export function selectSuite(question: Question): readonly SuiteLine[] {
+export function selectSuite(question: CheckRequest): readonly SuiteLine[] {
   if (isAboutOneScenario(question)) return scenarioSuite;
   if (isRollout(question)) return question.options.quick ? quickRolloutSuite : rolloutSuite;
   if (question.variant.base === undefined)
@@ -102,7 +102,7 @@ export function selectSuite(question: Question): readonly SuiteLine[] {
 }
 
 /** A user's invariant gets the same searches on a release as on a change. */
-function listInvariantLines({ customProperties }: Question): SuiteLine[] {
+function listInvariantLines({ customProperties }: CheckRequest): SuiteLine[] {
   if (!customProperties.some(({ kind }) => kind === "user")) return [];
   return changeSuite
     .filter(([, properties]) => properties.includes(own))
@@ -119,26 +119,26 @@ const unlessSafe = (policy: Policy): Policy => ({ ...policy, unlessProved: proof
 // The conditions under which a search applies
 
 /** PreVote and the leader's lease together promise that a member which returns deposes no leader. */
-const keepsLeader = ({ variant: { rules } }: Question) => rules.preVote && hasLease(rules);
+const keepsLeader = ({ variant: { rules } }: CheckRequest) => rules.preVote && hasLease(rules);
 
 /** Only CheckQuorum promises that a leader notices the loss of its quorum. */
-const checksQuorum = ({ variant }: Question) => variant.rules.checkQuorum;
+const checksQuorum = ({ variant }: CheckRequest) => variant.rules.checkQuorum;
 
-const isJointModule = ({ variant: { rules } }: Question) =>
+const isJointModule = ({ variant: { rules } }: CheckRequest) =>
   rules.module !== undefined && allowsJointChanges(rules);
 
 /** A sample seldom finds the stale reads that the model has on purpose, such as those of etcd#20418. */
-const mayReadStale = ({ variant: { rules } }: Question) =>
+const mayReadStale = ({ variant: { rules } }: CheckRequest) =>
   rules.earlyRead === "answered" ||
   rules.repeatedRead === "sameId" ||
   rules.readOnly === "leaseBased";
 
 /** Of two members, the leader cannot commit, and thus compact, entries that the other lacks. */
-const maySendSnapshot = (question: Question) =>
+const maySendSnapshot = (question: CheckRequest) =>
   supports(question.variant.rules, "snapshots") && listAllowedSizes(question, [usualSize])[0] !== 2;
 
 /** No proof covers power losses, so a release that can lose writes needs searches for them. */
-const losesWrites = ({ variant }: Question) => mayLoseWrites(variant.rules);
+const losesWrites = ({ variant }: CheckRequest) => mayLoseWrites(variant.rules);
 
 /** Without PreVote, the terms of the scenario power-loss grow without end. */
 const powerLoss: SearchLister = (question) => {
@@ -149,15 +149,15 @@ const powerLoss: SearchLister = (question) => {
 };
 
 /** No proof covers a client's write, and with a delay its exact search seldom ends. */
-function hasUnaskedWrite(question: Question): boolean {
+function hasUnaskedWrite(question: CheckRequest): boolean {
   const { scenario, searchConfig } = buildAskedSetup(question);
   const hasOwnList = question.named.length > 0 || scenario.properties !== undefined;
   return !hasOwnList && searchConfig.network.delay !== "sync";
 }
 
-const isRollout = ({ variant }: Question) => variant.rollout !== undefined;
+const isRollout = ({ variant }: CheckRequest) => variant.rollout !== undefined;
 
-const isReleaseOfFive = (question: Question) =>
+const isReleaseOfFive = (question: CheckRequest) =>
   question.variant.base === undefined && !isRollout(question) && question.options.members === 5;
 
 // The sizes of the searches
@@ -313,14 +313,14 @@ export const subsumingProofs: Readonly<Record<string, SuiteLine>> = {
 // What the user asks for
 
 /** A check of one scenario asks for these, unless the user or the scenario names others. */
-export const listScenarioProperties = (question: Question): string[] =>
+export const listScenarioProperties = (question: CheckRequest): string[] =>
   hasUnaskedWrite(question) ? [safety, stable, rounds] : [safety, stable, rounds, commits];
 
-export const selectDeciders = (question: Question): readonly Decider[] =>
+export const selectDeciders = (question: CheckRequest): readonly Decider[] =>
   isRollout(question) ? rolloutDeciders : deciders;
 
 /** As in the suite, a change gets a short lag where the long one is too large. The user's own limit must not do that. */
-const mayShortenLag = (question: Question): boolean =>
+const mayShortenLag = (question: CheckRequest): boolean =>
   question.variant.base !== undefined &&
   !isAboutOneScenario(question) &&
   question.options.maxStates === undefined;

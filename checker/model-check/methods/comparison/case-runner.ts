@@ -17,7 +17,7 @@ import { isChangeValid, membershipOf } from "#model/raft/membership.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
 import type { FollowerReturn, BenchmarkCase } from "./cases.ts";
 import { measure, reachesMajority, isRefused, type Measurements } from "./measure.ts";
-import { combineHash, PairedRun, type Contender } from "./paired-run.ts";
+import { combineHash, PairedRun, type ComparedVariant } from "./paired-run.ts";
 
 /** A cluster that has settled. */
 interface SettledCluster {
@@ -38,7 +38,7 @@ const purposes = { late: 101, settled: 102, membersByRole: 103, start: 104, abse
 export class CaseRunner {
   /** The steps of all runs so far. */
   steps = 0;
-  readonly #protocol: Contender;
+  readonly #protocol: ComparedVariant;
   readonly #initial: readonly Member[];
   readonly #boots = new Map<number, SettledCluster | null>();
 

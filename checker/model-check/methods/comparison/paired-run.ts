@@ -17,7 +17,7 @@ import type { RaftStepResult, StepFunctionCall } from "#model/raft/inputs.ts";
 import type { NodeState } from "#model/raft/node.ts";
 
 /** What all runs of one variant in one cluster have in common. */
-export interface Contender {
+export interface ComparedVariant {
   readonly cluster: ConcreteCluster;
   /** Whether the change has no reads, so that no client asks it or its base for one. */
   readonly omitsReads?: boolean | undefined;
@@ -47,7 +47,7 @@ export class PairedRun extends TimedRun<MemberStep> {
   #sentSinceTick = 0;
 
   constructor(
-    readonly protocol: Contender,
+    readonly protocol: ComparedVariant,
     readonly seed: number,
     members: readonly Member[],
   ) {

@@ -4,7 +4,7 @@
  */
 
 import { mustRecover } from "#checker/core/properties/must-recover.ts";
-import { rarely, sometimes, usually } from "#checker/core/random.ts";
+import { lowChancePercent, evenChancePercent, highChancePercent } from "#checker/core/random.ts";
 import { isVote } from "#checker/model-check/methods/sampling/nemesis/network.ts";
 import { drawRestart } from "#checker/model-check/methods/sampling/schedule.ts";
 import { listOwnInputs } from "#model/cluster/requests/own-inputs.ts";
@@ -15,9 +15,9 @@ import { listMembers, type RandomRun } from "./random-run.ts";
 export function crashMinority(run: RandomRun): void {
   const { random, runner } = run;
 
-  const targets = random.happens(rarely) ? [] : random.shuffle(run.listRunning());
+  const targets = random.chance(lowChancePercent) ? [] : random.shuffle(run.listRunning());
   const countLeader = ({ role }: NodeState): number => Number(role === "leader");
-  const startsWithLeaders = random.happens(sometimes);
+  const startsWithLeaders = random.chance(evenChancePercent);
   if (startsWithLeaders) targets.sort((a, b) => countLeader(b) - countLeader(a));
 
   for (const { id } of targets) {
@@ -28,7 +28,7 @@ export function crashMinority(run: RandomRun): void {
 
 /** Lets all timeouts expire together, up to twice. That splits the vote, which a synchronous network cannot. */
 export function collideTimeouts(run: RandomRun): void {
-  const lossPercent = run.random.pick([0, 0, rarely]);
+  const lossPercent = run.random.pick([0, 0, lowChancePercent]);
   for (let rounds = run.random.drawInteger(3); rounds > 0; rounds -= 1) {
     for (const { id: member, role } of run.listRunning()) {
       if (role !== "leader") run.apply({ kind: "timeout", member, draw: run.drawTimeouts() });
@@ -45,7 +45,7 @@ export function endOutage(run: RandomRun): void {
 }
 
 /** Lets the members that are down return, and two of the others campaign in one term. */
-export function startRivalCampaigns(run: RandomRun): void {
+export function startCompetingCampaigns(run: RandomRun): void {
   const rivals = run.random.shuffle(run.listRunning()).slice(0, 2);
   run.down = [];
 
@@ -59,7 +59,7 @@ export function startRivalCampaigns(run: RandomRun): void {
   for (const { id: member } of rivals)
     run.apply({ kind: "timeout", member, draw: run.drawTimeouts() });
   // The loser usually misses its refusals, and so stays a candidate.
-  run.deliverAll((message) => (isVote(message) && message.reject ? usually : 0));
+  run.deliverAll((message) => (isVote(message) && message.reject ? highChancePercent : 0));
 }
 
 /** Compacts the logs of the members that do not lead. A leader may then resend what they have dropped. */
@@ -75,7 +75,7 @@ export function disturbIdleCluster(run: RandomRun): void {
   run.wait(1);
 
   const { id: member } = random.pick(run.listRunning());
-  const inputs = random.happens(sometimes) ? listOwnInputs(runner.rules, member) : [];
+  const inputs = random.chance(evenChancePercent) ? listOwnInputs(runner.rules, member) : [];
   const draw = run.drawTimeouts();
   if (inputs.length > 0) run.apply({ kind: "input", ...random.pick(inputs), member, draw });
   else run.apply(drawRestart(member, draw, runner.rules, random));

@@ -11,7 +11,7 @@
  */
 
 import { anyWrite, recordWriteStep } from "#checker/core/properties/client-write.ts";
-import { sometimes, type Random } from "#checker/core/random.ts";
+import { evenChancePercent, type Random } from "#checker/core/random.ts";
 import { pickChange } from "#checker/model-check/methods/sampling/nemesis/requests.ts";
 import type { ScheduleRunner } from "#checker/model-check/methods/sampling/runner.ts";
 import type {
@@ -142,7 +142,7 @@ export class RandomRun {
       if (changes.length > 0)
         this.apply({ kind: "change", ...common, change: pickChange(changes, this.random) });
       // Clients go on writing during a change.
-      if (this.random.happens(sometimes)) this.apply({ kind: "propose", ...common });
+      if (this.random.chance(evenChancePercent)) this.apply({ kind: "propose", ...common });
     }
     this.deliverAll();
   }
@@ -152,7 +152,7 @@ export class RandomRun {
     let remembered: unknown = null;
     for (let i = 1; i <= maxDeliveries && this.#inFlight.length > 0; i += 1) {
       const message = this.#inFlight.shift()!;
-      if (this.down.includes(message.to) || this.random.happens(getLossPercent(message))) continue;
+      if (this.down.includes(message.to) || this.random.chance(getLossPercent(message))) continue;
 
       // If the same message returns to an unchanged member, the exchange may never end, so it is lost.
       const delivery = [message, this.execution.members[message.to - 1]!.node];

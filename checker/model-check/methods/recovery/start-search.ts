@@ -22,7 +22,7 @@ import {
 } from "#checker/core/findings/finding.ts";
 import { selectProperties } from "#checker/core/findings/method.ts";
 import { describeReason } from "#checker/core/findings/reasons.ts";
-import { withPremises } from "#checker/core/properties/implications.ts";
+import { withPrerequisites } from "#checker/core/properties/implications.ts";
 import { searchWithFastSteps, type VariantSteps } from "#checker/core/variant-steps/step-call.ts";
 import { Random } from "#checker/core/random.ts";
 import { recordFollowed, type FollowedRun } from "#checker/model-check/methods/record-run.ts";
@@ -206,7 +206,7 @@ async function shrinkViolation(
   original: Violated,
 ): Promise<Violated> {
   // A simpler start may instead violate a premise of the property, as a commit presupposes a stable leader.
-  const properties = withPremises([original.property]);
+  const properties = withPrerequisites([original.property]);
 
   let violation = original;
   const simplest = await shrinkStart(failing, async (simpler) => {

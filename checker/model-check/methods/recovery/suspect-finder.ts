@@ -9,7 +9,7 @@
  */
 
 import { isCaughtUp, transferGoal, type RecoveryGoal } from "#checker/core/properties/recovery.ts";
-import { Random, rarely, sometimes } from "#checker/core/random.ts";
+import { Random, lowChancePercent, evenChancePercent } from "#checker/core/random.ts";
 import type { ExecutionSource } from "#checker/model-check/methods/sampling/execution-source.ts";
 import type { FailureCollector } from "#checker/model-check/methods/sampling/failure-collector.ts";
 import {
@@ -24,7 +24,7 @@ import { attemptRecovery } from "./attempt.ts";
 import {
   collideTimeouts,
   compactFollowers,
-  startRivalCampaigns,
+  startCompetingCampaigns,
   crashMinority,
   disturbIdleCluster,
   endOutage,
@@ -80,7 +80,7 @@ export class SuspectFinder {
     source.switchToLoadIfDue();
 
     const { random, unusualStates } = source;
-    const resumes = unusualStates.size > 0 && random.happens(sometimes);
+    const resumes = unusualStates.size > 0 && random.chance(evenChancePercent);
     const nemesis = resumes ? source.resume(unusualStates) : source.beginAnew();
     const first = nemesis.execution;
     const moves = resumes ? random.drawInteger(maxMovesAfterResuming + 1) : drawMoveCount(random);
@@ -94,14 +94,14 @@ export class SuspectFinder {
     let missedGoal = attemptRecovery(run);
     const violatingRun = await this.leaderWatch?.watch(run);
 
-    if (missedGoal === null && this.#random.happens(rarely)) {
+    if (missedGoal === null && this.#random.chance(lowChancePercent)) {
       endOutage(run);
       missedGoal = attemptRecovery(run);
     }
     // With a shorter timeout, another election soon undoes whatever a contested one leaves behind.
     const keepsLeaders = run.runner.rules.electionTick >= minStableElectionTick;
-    if (missedGoal === null && keepsLeaders && this.#random.happens(rarely)) {
-      startRivalCampaigns(run);
+    if (missedGoal === null && keepsLeaders && this.#random.chance(lowChancePercent)) {
+      startCompetingCampaigns(run);
       missedGoal = attemptRecovery(run);
     }
 
@@ -140,7 +140,7 @@ export class SuspectFinder {
     if (this.failures.hasViolation || !isCaughtUp(recovered.listMembers(), runner.quorum)) return;
     const run = new RandomRun(runner, this.#random, execution, down);
     disturbIdleCluster(run);
-    if (this.#random.happens(rarely)) crashMinority(run);
+    if (this.#random.chance(lowChancePercent)) crashMinority(run);
     this.#attempt(run);
   }
 

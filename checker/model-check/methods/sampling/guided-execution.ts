@@ -13,7 +13,7 @@
  * or null if its trials find nothing.
  */
 
-import { rarely, sometimes, usually } from "#checker/core/random.ts";
+import { lowChancePercent, evenChancePercent, highChancePercent } from "#checker/core/random.ts";
 import type { Message } from "#model/raft/message.ts";
 import type { ExecutionSource } from "./execution-source.ts";
 import { exchangeWithFaults } from "./nemesis/deliveries.ts";
@@ -32,8 +32,9 @@ const maxLateTrials = 3;
 /** Returns the first trial that violates an invariant, or else the execution itself. */
 export function runGuidedExecution(source: ExecutionSource): ModelNemesis {
   const { random, nearMisses, unusualStates } = source;
-  const saved = nearMisses.size > 0 && random.happens(sometimes) ? nearMisses : unusualStates;
-  const resumes = saved.size > 0 && random.happens(usually);
+  const saved =
+    nearMisses.size > 0 && random.chance(evenChancePercent) ? nearMisses : unusualStates;
+  const resumes = saved.size > 0 && random.chance(highChancePercent);
   const nemesis = resumes ? source.resume(saved) : source.beginAnew();
 
   const violating = tryElections(nemesis, source.observe);
@@ -53,13 +54,14 @@ function finishInterruptedMove(nemesis: ModelNemesis): void {
   const last = execution.lastTaken?.action;
   if (last === undefined) return;
 
-  if (random.happens(rarely)) {
+  if (random.chance(lowChancePercent)) {
     // The messages can arrive only after a change of leader.
     const leftOut = network.pending.find(isRare)?.to ?? last.member;
     commitWithout(nemesis, leftOut);
-  } else if (random.happens(usually)) {
+  } else if (random.chance(highChancePercent)) {
     // The messages reach a random group. A reply usually reaches the member that asked for it.
-    const sender = last.kind === "deliver" && random.happens(usually) ? [last.message.from] : [];
+    const sender =
+      last.kind === "deliver" && random.chance(highChancePercent) ? [last.message.from] : [];
     exchangeWithFaults(nemesis, [...pickGroup(nemesis, last.member), ...sender]);
   }
 }

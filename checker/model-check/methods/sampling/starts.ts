@@ -6,7 +6,7 @@
  * whose logs end at index 998, and of which the last one lags by 200 entries.
  */
 
-import { sometimes, rarely, type Random } from "#checker/core/random.ts";
+import { evenChancePercent, lowChancePercent, type Random } from "#checker/core/random.ts";
 import type { Sampling } from "#checker/model-check/methods/scopes.ts";
 import { pickDraw } from "#checker/model-check/methods/timeout-draws.ts";
 import { listTermConstants } from "#checker/model-check/modules/loading/registry.ts";
@@ -94,7 +94,7 @@ export function drawStart(
     ...setup.scenario,
     term: drawTermOrIndex(setup, random),
     electionTick: random.pick(electionTicks),
-    oneEntryPerAppend: random.happens(sometimes),
+    oneEntryPerAppend: random.chance(evenChancePercent),
   };
 
   // Without `sizes`, the executions stay within the scope of the proof on any network.
@@ -106,7 +106,8 @@ export function drawStart(
     if (modelsMembership(setup.variant)) {
       if (isUnderLoad) scenario.appliesLate = true;
       // Only a cluster whose membership can change tracks what it has applied, so load always needs that.
-      if (scenario.appliesLate || !random.happens(sometimes)) drawMembership(scenario, random);
+      if (scenario.appliesLate || !random.chance(evenChancePercent))
+        drawMembership(scenario, random);
     }
   }
 
@@ -162,7 +163,7 @@ function drawMembership(scenario: Writable<Scenario>, random: Random): void {
   const ids = defaultMemberIdentities(scenario.members).map(({ node }) => node);
   const drawFew = (): number => random.pick([0, 1, 2, 2]);
   // A sole voter commits an entry in the step that appends it, before any other member has it.
-  const hasSoleVoter = hasPowerLosses(scenario) && random.happens(rarely);
+  const hasSoleVoter = hasPowerLosses(scenario) && random.chance(lowChancePercent);
   const voterCount = hasSoleVoter ? 1 : Math.max(2, ids.length - drawFew());
 
   scenario.budgets = { ...scenario.budgets, reconfigurations: 1 };

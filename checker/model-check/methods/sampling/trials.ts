@@ -11,7 +11,7 @@
 
 import { maxBy } from "es-toolkit";
 
-import { rarely, sometimes, usually } from "#checker/core/random.ts";
+import { lowChancePercent, evenChancePercent, highChancePercent } from "#checker/core/random.ts";
 import { listOpenRequests } from "#model/cluster/requests/reads.ts";
 import { noNode, type NodeId } from "#model/raft/ids.ts";
 import { isElectionType, isMessageType, type Message } from "#model/raft/message.ts";
@@ -72,7 +72,7 @@ export function tryStaleRead(nemesis: ModelNemesis, observer: Observer): ModelNe
 
   // The leader may take an old response for a confirmation, or count a new one twice.
   for (const message of oldMessages.slice(-maxTrialMessages)) trial.deliver(message);
-  if (trial.random.happens(sometimes)) network.send([...network.pending]);
+  if (trial.random.chance(evenChancePercent)) network.send([...network.pending]);
 
   // It gets real confirmations, but none from a later term, because that would depose it.
   trial.flush(({ type, to }) => {
@@ -93,9 +93,9 @@ function pickStaleReader({
   if (stale.length === 0) return null;
 
   const leader = stale.find(({ role }) => role === "leader");
-  if (leader === undefined) return random.happens(rarely) ? random.pick(stale) : null;
-  if (!random.happens(sometimes)) return null;
-  return random.happens(usually) ? leader : random.pick(stale);
+  if (leader === undefined) return random.chance(lowChancePercent) ? random.pick(stale) : null;
+  if (!random.chance(evenChancePercent)) return null;
+  return random.chance(highChancePercent) ? leader : random.pick(stale);
 }
 
 /**
@@ -147,7 +147,7 @@ export function deliverAndFollowUp(
   if (isRare(message)) {
     // A rare message often has its effect only through those that it causes.
     trial.flush(() => true, maxTrialMessages);
-  } else if (hasDiffered() && trial.random.happens(sometimes)) {
+  } else if (hasDiffered() && trial.random.chance(evenChancePercent)) {
     const link = [message.from, message.to];
     trial.flush((reply) => isWithin(link, reply), maxTrialMessages);
   }

@@ -8,8 +8,8 @@ import { expect } from "vitest";
 
 import { Limits } from "#checker/core/explore/limits.ts";
 import { runTask } from "#checker/model-check/check/run-task.ts";
-import { createQuestion } from "#checker/model-check/check/check-request.ts";
-import { decideAnswer } from "#checker/model-check/check/primary-failure.ts";
+import { createCheckRequest } from "#checker/model-check/check/check-request.ts";
+import { decideOverallVerdict } from "#checker/model-check/check/primary-failure.ts";
 import type { ModelOptions } from "#checker/model-check/options/schema.ts";
 import { resolveVariant } from "#checker/model-check/options/setup.ts";
 import { verifyAndExportTrace } from "#checker/library/export-trace.ts";
@@ -55,10 +55,10 @@ const maxStates = 4000;
 
 /** Returns the verdict of `replay --on`. */
 async function replayOn(trace: Trace, variant: string) {
-  const question = createQuestion(resolveVariant(variant));
+  const question = createCheckRequest(resolveVariant(variant));
   const task = { ...planForVariant(trace, question.variant)!, maxStates };
   const results = await runTask(task, { limits: new Limits() });
-  return decideAnswer({ question, results, besideBase: [] });
+  return decideOverallVerdict({ question, results, besideBase: [] });
 }
 
 const allDown = {

@@ -3,7 +3,7 @@
 import { pick } from "es-toolkit";
 import { expect, test } from "vitest";
 
-import type { QuestionOptions } from "#checker/model-check/check/check-options.ts";
+import type { CheckRequestOptions } from "#checker/model-check/check/check-options.ts";
 import type { Plan } from "#checker/model-check/check/plan.ts";
 import { runTask } from "#checker/model-check/check/run-task.ts";
 import type { Task } from "#checker/model-check/check/task.ts";
@@ -34,7 +34,7 @@ const findJoined = ({ tasks }: Plan): Task | undefined =>
 
 specify(
   "the tasks for safety and progress",
-  ([variant, options]: [string, QuestionOptions]) =>
+  ([variant, options]: [string, CheckRequestOptions]) =>
     findJoined(planFor(variant, options)) ? "one" : "two",
   {
     one: {

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { camelCase, chunk } from "es-toolkit";
 import { expect, test, vi } from "vitest";
 
-import type { QuestionOptions } from "#checker/model-check/check/check-options.ts";
+import type { CheckRequestOptions } from "#checker/model-check/check/check-options.ts";
 import * as choice from "#checker/model-check/check/methods.ts";
 import type { ProgressOptions } from "#checker/core/exhaustive/progress/checkpoints.ts";
 import * as progress from "#checker/core/exhaustive/progress/progress-search.ts";
@@ -37,7 +37,7 @@ async function decide(question: string, maxStates?: number) {
     if (flag === "--set") return ["set", text!.split(",")];
     return [camelCase(flag!), /^\d+$/.test(text!) ? Number(text) : text];
   });
-  const plan = planFor(variant!, Object.fromEntries(options) as QuestionOptions);
+  const plan = planFor(variant!, Object.fromEntries(options) as CheckRequestOptions);
   const asked = plan.tasks
     .filter(isAsked)
     .map((task) => (maxStates ? { ...task, maxStates } : task));
@@ -88,7 +88,7 @@ const late = buildModel("etcd-3.6", { delay: 1 });
 const claim = { name: "Claim", description: "", checkState: () => null };
 
 type Case = [
-  properties: NonNullable<QuestionOptions["properties"]>,
+  properties: NonNullable<CheckRequestOptions["properties"]>,
   setup?: ModelSetup,
   options?: ProgressOptions,
 ];

@@ -3,11 +3,11 @@
 import { difference, uniq } from "es-toolkit";
 import { expect, test } from "vitest";
 
-import type { QuestionOptions } from "#checker/model-check/check/check-options.ts";
+import type { CheckRequestOptions } from "#checker/model-check/check/check-options.ts";
 import { resolveVariant } from "#checker/model-check/options/setup.ts";
 import { toleratePanics } from "#checker/verdict/decide-verdict.ts";
 import { planCheck, type Plan } from "#checker/model-check/check/plan.ts";
-import { listQuestions } from "#checker/model-check/check/check-request.ts";
+import { listCheckRequests } from "#checker/model-check/check/check-request.ts";
 import type { Task } from "#checker/model-check/check/task.ts";
 import { safetyProperties } from "#checker/core/properties/properties.ts";
 import { defineChange, defineModule } from "#test/checker/model-check/check/support.ts";
@@ -39,7 +39,7 @@ test.for([
 });
 
 test("only a quick check of a small cluster leaves out the slow proof, and only for the long lag", () => {
-  const listHurried = (options: QuestionOptions) =>
+  const listHurried = (options: CheckRequestOptions) =>
     listIds(planFor(change, options).tasks.filter(({ skipsSlowProof }) => skipsSlowProof));
   expect(listHurried({ quick: true })).toEqual(["rejoin"]);
   expect(listHurried({ quick: true, members: 5 })).toEqual([]);
@@ -48,7 +48,7 @@ test("only a quick check of a small cluster leaves out the slow proof, and only 
 
 // One scenario
 
-test.for<QuestionOptions>([
+test.for<CheckRequestOptions>([
   { scenario: "rejoin" },
   { set: ["mn-1.term=151"] },
   { crashes: 1 },
@@ -64,7 +64,7 @@ test.for<QuestionOptions>([
 });
 
 test("with a delay, a write gets a search of a fixed size, unless the user names it", () => {
-  const planWrite = (options: QuestionOptions) =>
+  const planWrite = (options: CheckRequestOptions) =>
     planFor(change, { delay: 1, ...options }).tasks.filter(({ properties }) =>
       properties.includes(write),
     );
@@ -84,7 +84,7 @@ test("with a delay, a write gets a search of a fixed size, unless the user names
 });
 
 test("a scenario's own list does not excuse a panic, but the user's does", () => {
-  const excuses = (options: QuestionOptions) =>
+  const excuses = (options: CheckRequestOptions) =>
     planFor(change, { scenario: "reads", ...options }).tasks.some(({ tolerates }) =>
       tolerates?.includes("unrecordedPanic"),
     );
@@ -97,7 +97,7 @@ test("--max-entries reaches the proof of safety in a scenario with a delay", () 
   expect(tasks).toMatchObject([{ scope: { kind: "scenario", maxNewEntries: 3 } }]);
 });
 
-test.for<[QuestionOptions, object]>([
+test.for<[CheckRequestOptions, object]>([
   [{ scenario: "partition", members: 4 }, { scenario: { name: "partition", members: 4 } }],
   [{ scenario: "rejoin", preVote: false }, { variant: { rules: { preVote: false } } }],
   [{ scenario: "rejoin", electionTimeout: 3000 }, { scenario: { electionTick: 10, tickMs: 300 } }],
@@ -146,7 +146,7 @@ test("a scenario's own list of properties switches off neither its reads nor a m
 
 specify(
   "a scenario is simulated",
-  (options: QuestionOptions) => listIds(planFor(change, options).tasks).includes("simulation"),
+  (options: CheckRequestOptions) => listIds(planFor(change, options).tasks).includes("simulation"),
   {
     yes: { "it has no faults": { scenario: "rejoin" } },
     no: {
@@ -162,7 +162,7 @@ specify(
 
 specify(
   "the timeouts for safety and for progress",
-  (options: QuestionOptions) =>
+  (options: CheckRequestOptions) =>
     planFor("etcd-3.6", { ...options, properties: ["NoPanic", stable] })
       .tasks.flatMap(({ setup, properties }) => properties.map(() => setup.scenario.electionTick))
       .join(" and "),
@@ -184,7 +184,7 @@ specify(
   },
 );
 
-test.for<[QuestionOptions, RegExp, AnyVariant?]>([
+test.for<[CheckRequestOptions, RegExp, AnyVariant?]>([
   [{ delay: "async" }, /liveness needs a bound/],
   [{ skew: "async", properties: ["TimeToStableLeader:0"] }, /liveness needs a bound/],
   [
@@ -239,7 +239,7 @@ test("invariants need no time", () => {
 
 test("each row of a comparison has its label and its options, and a picture of its states", () => {
   const variants = ["etcd-3.4", "etcd-3.6"].map(resolveVariant);
-  const questions = listQuestions(variants, { scenario: "rejoin", electionTick: 4 }, [
+  const questions = listCheckRequests(variants, { scenario: "rejoin", electionTick: 4 }, [
     { members: 3 },
     { members: 5 },
   ]);
@@ -262,9 +262,11 @@ test("each row of a comparison has its label and its options, and a picture of i
 
 test("one row is no comparison, and two equal rows are an error", () => {
   const variant = resolveVariant("etcd-3.6");
-  expect(listQuestions([variant], {})).toMatchObject([{ isCompared: false }]);
-  expect(listQuestions([variant], {}, [{ members: 3 }, { members: 5 }])[0]!.isCompared).toBe(true);
-  expect(() => listQuestions([variant, variant], {})).toThrow(/listed twice/);
+  expect(listCheckRequests([variant], {})).toMatchObject([{ isCompared: false }]);
+  expect(listCheckRequests([variant], {}, [{ members: 3 }, { members: 5 }])[0]!.isCompared).toBe(
+    true,
+  );
+  expect(() => listCheckRequests([variant, variant], {})).toThrow(/listed twice/);
 });
 
 // Named properties and limits

@@ -6,9 +6,9 @@ import {
   describeOptions,
   liftSettings,
   validateCheckOptions,
-  type QuestionOptions,
+  type CheckRequestOptions,
 } from "#checker/model-check/check/check-options.ts";
-import { createQuestion, listQuestions } from "#checker/model-check/check/check-request.ts";
+import { createCheckRequest, listCheckRequests } from "#checker/model-check/check/check-request.ts";
 import * as propertyFiles from "#checker/model-check/options/property-files.ts";
 import { resolveVariant } from "#checker/model-check/options/setup.ts";
 import { matchUsageError } from "#test/support/assertions.ts";
@@ -37,7 +37,7 @@ test("a check cannot switch off the reductions", () => {
   expect(() => validateCheckOptions({ noReduction: true })).toThrow(matchUsageError(/reduction/i));
 });
 
-test.for<[string[], QuestionOptions]>([
+test.for<[string[], CheckRequestOptions]>([
   [["max-campaigns=12"], { maxCampaigns: 12 }],
   [["dup=1", "mn-1.dup=2"], { dup: 1, set: ["mn-1.dup=2"] }],
 ])("the settings %j become the options %j", ([set, expected]) => {
@@ -51,7 +51,7 @@ test.for<[string[], RegExp]>([
   expect(() => liftSettings({ set })).toThrow(matchUsageError(error));
 });
 
-test.for<[QuestionOptions, string]>([
+test.for<[CheckRequestOptions, string]>([
   [{ heartbeatInterval: 50 }, "heartbeat-interval=50ms"],
   [{ electionTimeout: 500 }, "election-timeout=500ms"],
   [{ latency: 5 }, "latency=5ms"],
@@ -66,7 +66,7 @@ test("a file's name cannot put control characters into a label", () => {
 });
 
 test("only options that alter the model count as changes", () => {
-  const { changes } = createQuestion(variant, {
+  const { changes } = createCheckRequest(variant, {
     scenario: "rejoin",
     seed: 2,
     members: 5,
@@ -76,19 +76,19 @@ test("only options that alter the model count as changes", () => {
 });
 
 test("a limit of no rounds is a property too", () => {
-  expect(createQuestion(variant, { maxRounds: 0 }).named).toEqual(["ElectionRounds:0"]);
+  expect(createCheckRequest(variant, { maxRounds: 0 }).named).toEqual(["ElectionRounds:0"]);
 });
 
 test("a path is loaded, and not taken for a property's name", () => {
   const load = vi.spyOn(propertyFiles, "loadProperties").mockReturnValue([]);
-  expect(createQuestion(variant, { properties: ["safety", "./mine.ts"] }).named).toEqual([
+  expect(createCheckRequest(variant, { properties: ["safety", "./mine.ts"] }).named).toEqual([
     "safety",
   ]);
   expect(load).toHaveBeenCalledWith(["./mine.ts"]);
 });
 
 test("a row's own option overrides a shared one", () => {
-  expect(listQuestions([variant], { seed: 1 }, [{ seed: 2 }])).toMatchObject([
+  expect(listCheckRequests([variant], { seed: 1 }, [{ seed: 2 }])).toMatchObject([
     { options: { seed: 2 } },
   ]);
 });

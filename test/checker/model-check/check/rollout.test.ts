@@ -8,18 +8,18 @@ import { expect, test } from "vitest";
 
 import { stepDown } from "#checker/api.ts";
 import { listBounds } from "#checker/model-check/check/list-bounds.ts";
-import type { QuestionOptions } from "#checker/model-check/check/check-options.ts";
+import type { CheckRequestOptions } from "#checker/model-check/check/check-options.ts";
 import { afterSkippedLivelock } from "#checker/verdict/decide-verdict.ts";
 import { builtInQueue, nameQueue } from "#checker/model-check/check/executors/queue-connection.ts";
 import { readAllResults } from "#checker/model-check/check/executors/queue-results.ts";
-import { stateAnswer } from "#checker/model-check/check/report/headline.ts";
+import { formatHeadline } from "#checker/model-check/check/report/headline.ts";
 import { listRolloutNotes } from "#checker/model-check/check/rollout/rollout-lines.ts";
 import { summarizeRow } from "#checker/model-check/check/report/json.ts";
 import { countStates } from "#checker/model-check/check/report/remarks.ts";
 import type { Result, Row } from "#checker/model-check/check/result.ts";
 import { runCheck } from "#checker/model-check/check/run-plan.ts";
 import type { Task } from "#checker/model-check/check/task.ts";
-import { formatCheckScreen } from "#checker/cli/output/check-output.ts";
+import { formatCheckOutput } from "#checker/cli/output/check-output.ts";
 import { chooseHint } from "#checker/cli/output/hints.ts";
 import { toVariant, type ModelConfig } from "#checker/library/arguments.ts";
 import { check } from "#checker/library/check-variant.ts";
@@ -40,14 +40,14 @@ import { formatTraceTitle } from "#traces/render/from-trace.ts";
 const locate = (name: string) => (name.startsWith("etcd-") ? name : findCase(name));
 const loadRollout = (to: string, from: string) =>
   buildRollout(resolveVariant(locate(from)), resolveVariant(locate(to)));
-const plan = (to: string, from: string, options?: QuestionOptions) =>
+const plan = (to: string, from: string, options?: CheckRequestOptions) =>
   planFor(loadRollout(to, from), options);
 
 const goalFile = "checker/examples/eventually-replicates.mjs";
 const stable = "EventuallyStableLeader";
 const healthy = "StepDowns:0";
 
-test.for<[string, string, QuestionOptions, RegExp]>([
+test.for<[string, string, CheckRequestOptions, RegExp]>([
   ["etcd-3.6", "etcd-3.6", {}, /cannot change timers.*--set/],
   ["etcd-3.6+no-tick-advance", "etcd-3.6", {}, /differ only in how members advance/],
   ["etcd-3.6", "promised-lease", {}, /advance their timers after a restart in the same way/],
@@ -80,7 +80,7 @@ const quickSearches = {
 };
 const furtherSearches = { "any-write": 1, "default-timeout": 1, "any-order": 1 };
 
-test.for<[string, QuestionOptions, Record<string, number>]>([
+test.for<[string, CheckRequestOptions, Record<string, number>]>([
   ["etcd-3.6", {}, { ...quickSearches, ...furtherSearches }],
   ["moved-vote", {}, { ...quickSearches, ...furtherSearches, "any-mixture": 3, "leader-last": 3 }],
   ["moved-vote", { quick: true }, quickSearches],
@@ -90,7 +90,7 @@ test.for<[string, QuestionOptions, Record<string, number>]>([
   expect(countBy(ids, (id) => id.split("/")[0]!)).toEqual(expected);
 });
 
-test.for<[QuestionOptions, number[]]>([
+test.for<[CheckRequestOptions, number[]]>([
   [{}, [5, 10]],
   [{ quick: true }, [5]],
   [{ electionTick: 7 }, [7]],
@@ -132,7 +132,7 @@ type Change = (task: Task, property: string) => Partial<Result> | false;
 
 /** Returns the screen, without its line breaks, of a check whose searches find nothing but what `change` says. */
 async function showScreen(
-  options: QuestionOptions,
+  options: CheckRequestOptions,
   change: Change = () => false,
   to = "etcd-3.4+prevote",
 ) {
@@ -150,7 +150,7 @@ async function showScreen(
   const row = await runCheck(plan(to, "etcd-3.4", options), (task) =>
     Promise.resolve(task.properties.map((property) => answer(task, property))),
   );
-  return formatCheckScreen([row], { elapsedMs: 0 }).replaceAll(/\n {6,}/g, " ");
+  return formatCheckOutput([row], { elapsedMs: 0 }).replaceAll(/\n {6,}/g, " ");
 }
 
 test("a rollout names the bug that it brings back", () => {
@@ -343,7 +343,7 @@ slowTest("a bug of the old variant is a FAIL, and is said to need no upgrade", a
   const rollback = selectTasks(plan("etcd-3.6", "vote-cleared"), "random-faults/3");
   const row = await runPlan(rollback);
   expect(summarizeRow(row)).toMatchObject({ verdict: "fail", rollout: { needsNoUpgrade: true } });
-  expect(stateAnswer(row)).toMatch(/^Before any upgrade, vote-cleared alone violates/);
+  expect(formatHeadline(row)).toMatch(/^Before any upgrade, vote-cleared alone violates/);
   expect(chooseHint(row)).toContain(`--skip ${row.culprit!.property}. That also hides`);
 });
 
@@ -439,14 +439,14 @@ extendedTest(
       "any-mixture",
     );
     const row = await runPlan({ ...search, assessesCoverage: false });
-    const screen = formatCheckScreen([row], { elapsedMs: 0 }).replaceAll(/\s+/g, " ");
+    const screen = formatCheckOutput([row], { elapsedMs: 0 }).replaceAll(/\s+/g, " ");
     expect(screen).toMatch(/^PASS .* Each mixture that the search reaches keeps its leader/);
     expect(screen).toContain("A crash or an early timeout can lead to other mixtures.");
   },
 );
 
 // A new variant without PreVote passes its plain check only with that skip.
-extendedTest.for<QuestionOptions>([{}, { skip: [stable] }])(
+extendedTest.for<CheckRequestOptions>([{}, { skip: [stable] }])(
   "with %j, a forwarded write that a mixture loses is found without PreVote",
   async (options) => {
     const search = selectTasks(
@@ -511,7 +511,7 @@ extendedTest("a chain whose livelock is skipped has no cost", async () => {
   const row = await runChain(resigns, "etcd-3.6", [stable], 400_000);
   expect(row.results.filter(({ verdict }) => verdict === "violated")).toEqual([]);
   expect(row.byProperty["ElectionRounds"]).toMatchObject(afterSkippedLivelock);
-  const screen = formatCheckScreen([row], { elapsedMs: 0 }).replaceAll(/\s+/g, " ");
+  const screen = formatCheckOutput([row], { elapsedMs: 0 }).replaceAll(/\s+/g, " ");
   expect(screen).not.toContain("at most");
 });
 

@@ -11,7 +11,7 @@ import type { Plan } from "#checker/model-check/check/plan.ts";
 import type { Result } from "#checker/model-check/check/result.ts";
 import { leaveOpen, type Executor, type Task } from "#checker/model-check/check/task.ts";
 import { afterError } from "#checker/verdict/decide-verdict.ts";
-import { decideAnswer } from "#checker/model-check/check/primary-failure.ts";
+import { decideOverallVerdict } from "#checker/model-check/check/primary-failure.ts";
 import { buildRow } from "./support.ts";
 import { nameSearch, buildTask, buildResult } from "#test/support/results.ts";
 import { createSeededFastCheckOptions } from "#test/support/seeded.ts";
@@ -223,7 +223,7 @@ test("progress is reported after each task", async () => {
 test("a change that never ran does not pass", async () => {
   const coverage = { unreached: [], differs: false, isExact: true, triesEveryStep: false };
   const execute = () => Promise.resolve([buildResult(stable, "holds", { coverage })]);
-  expect(decideAnswer(await runCheck(toPlan([define("holds")]), execute))).toBe("unknown");
+  expect(decideOverallVerdict(await runCheck(toPlan([define("holds")]), execute))).toBe("unknown");
 });
 
 test("a plan can do without the assessment of its coverage", async () => {

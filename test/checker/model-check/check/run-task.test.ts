@@ -19,7 +19,7 @@ import { LimitReachedError, Limits } from "#checker/core/explore/limits.ts";
 import type { Finding } from "#checker/core/findings/finding.ts";
 import {
   ProofFailure,
-  type Announce,
+  type ReportPartialResult,
   type Method,
   type MethodOutcome,
   type Problem,
@@ -46,7 +46,11 @@ import { UsageError } from "#traces/util/usage-error.ts";
 
 const [rounds, write, stable] = ["ElectionRounds", "EventuallyCommitted", "EventuallyStableLeader"];
 
-type Fake = (problem: Problem, limits: Limits, announce: Announce) => Partial<MethodOutcome>;
+type Fake = (
+  problem: Problem,
+  limits: Limits,
+  announce: ReportPartialResult,
+) => Partial<MethodOutcome>;
 const finds =
   (...findings: Finding[]): Fake =>
   () => ({ findings });

@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 
 import type { ScenarioFile } from "#checker/api.ts";
 import { listMemberStates } from "#checker/model-check/check/suite/allowed-clusters.ts";
-import type { QuestionOptions } from "#checker/model-check/check/check-options.ts";
+import type { CheckRequestOptions } from "#checker/model-check/check/check-options.ts";
 import {
   memberDown,
   splitVotes,
@@ -21,7 +21,7 @@ import {
   transferAfterWrite,
   transferAroundWrite,
 } from "#checker/model-check/check/suite/faults/transfers.ts";
-import { createQuestion } from "#checker/model-check/check/check-request.ts";
+import { createCheckRequest } from "#checker/model-check/check/check-request.ts";
 import * as searches from "#checker/model-check/check/suite/searches.ts";
 import { findSkipReason } from "#checker/model-check/check/skip-reasons.ts";
 import { withoutStateSpaceReductions } from "#checker/core/exhaustive/reductions.ts";
@@ -31,15 +31,15 @@ import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import { defineChange, defineModule } from "#test/checker/model-check/check/support.ts";
 import { specify } from "#test/support/specify.ts";
 
-type Case = [searches.SearchLister, QuestionOptions?, RaftVariant?];
+type Case = [searches.SearchLister, CheckRequestOptions?, RaftVariant?];
 
 const change = toVariant(defineChange("etcd-3.6+joint"));
 const list = ([lister, options, variant = change]: Case) =>
-  lister(createQuestion(variant, options));
+  lister(createCheckRequest(variant, options));
 const findFirst = (given: Case) => list(given)[0]!;
 
 const sample = { steps: 1, stream: 1 };
-const inFile = (fields: Partial<ScenarioFile>): QuestionOptions => ({
+const inFile = (fields: Partial<ScenarioFile>): CheckRequestOptions => ({
   scenario: { format: "quorate-scenario", version: 2, ...fields },
 });
 

@@ -7,7 +7,7 @@ import { isAboutSafety } from "#checker/verdict/result.ts";
 import { policies } from "#checker/model-check/check/policy.ts";
 import { formatBounds } from "#checker/model-check/check/bounds.ts";
 import { listBounds } from "#checker/model-check/check/list-bounds.ts";
-import type { QuestionOptions } from "#checker/model-check/check/check-options.ts";
+import type { CheckRequestOptions } from "#checker/model-check/check/check-options.ts";
 import type { Result } from "#checker/model-check/check/result.ts";
 import type { Task } from "#checker/model-check/check/task.ts";
 import { selectMethods } from "#checker/model-check/check/methods.ts";
@@ -104,7 +104,11 @@ test.for(["etcd-3.1.4", "etcd-3.3.14+prevote", "etcd-3.5.20"])(
 /** To find that a module allows no start, a plan tries every arrangement, which is slow. */
 const planPlainCheck = memoize((variant: AnyVariant) => planFor(variant));
 
-function describeSearch([id, variant, options]: [string, AnyVariant, QuestionOptions?]): string {
+function describeSearch([id, variant, options]: [
+  string,
+  AnyVariant,
+  CheckRequestOptions?,
+]): string {
   const plan = options ? planFor(variant, options) : planPlainCheck(variant);
   const isWanted = ({ search }: Task | Result) => search.id === id;
   return (

@@ -1,11 +1,11 @@
 /** Asks small questions, and builds the variants and rows that several of these tests need. */
 
 import type { VariantFile, VariantModule } from "#checker/api.ts";
-import type { QuestionOptions } from "#checker/model-check/check/check-options.ts";
+import type { CheckRequestOptions } from "#checker/model-check/check/check-options.ts";
 import { parseVariantDocument } from "#checker/model-check/options/variant-files.ts";
 import type { Plan } from "#checker/model-check/check/plan.ts";
-import { createQuestion } from "#checker/model-check/check/check-request.ts";
-import { stateAnswer } from "#checker/model-check/check/report/headline.ts";
+import { createCheckRequest } from "#checker/model-check/check/check-request.ts";
+import { formatHeadline } from "#checker/model-check/check/report/headline.ts";
 import type { Result, Row } from "#checker/model-check/check/result.ts";
 import {
   planFor,
@@ -17,12 +17,15 @@ import {
 
 async function runAndState(plan: Plan) {
   const outcome = await runPlan(plan);
-  return { ...outcome, line: `${outcome.verdict.toUpperCase()} ${stateAnswer(outcome)}` };
+  return { ...outcome, line: `${outcome.verdict.toUpperCase()} ${formatHeadline(outcome)}` };
 }
 
 /** Checks one property or group. `line` is the first line of the screen. */
-export const ask = async (variant: AnyVariant, property: string, options: QuestionOptions = {}) =>
-  await runAndState(planFor(variant, { ...options, properties: [property] }));
+export const ask = async (
+  variant: AnyVariant,
+  property: string,
+  options: CheckRequestOptions = {},
+) => await runAndState(planFor(variant, { ...options, properties: [property] }));
 
 /** Runs the first search with this name (see `selectTasks`), with a fraction of its random steps. */
 export function searchPart(plan: Plan, name: string, fraction = 1) {
@@ -55,6 +58,6 @@ export const defineModule = (fields: Partial<VariantModule> = {}): VariantModule
 
 /** Returns a row about a change to etcd 3.6, for which the user has named these properties. */
 export function buildRow(results: readonly Result[], ...named: string[]): Row {
-  const question = createQuestion(parseVariantDocument(defineChange()));
+  const question = createCheckRequest(parseVariantDocument(defineChange()));
   return { question: { ...question, named }, results, besideBase: [] };
 }

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 
-import type { QuestionOptions } from "#checker/model-check/check/check-options.ts";
+import type { CheckRequestOptions } from "#checker/model-check/check/check-options.ts";
 import { defineModule } from "#test/checker/model-check/check/support.ts";
 import { matchUsageError } from "#test/support/assertions.ts";
 import { planFor } from "#test/support/plan.ts";
@@ -14,7 +14,7 @@ const variant = defineModule({
   invariants: [{ name: "Claim", description: "", checkState: () => null }],
 });
 
-test.for<[QuestionOptions, RegExp]>([
+test.for<[CheckRequestOptions, RegExp]>([
   [{ quick: true, ...rejoin }, /^--quick applies only/],
   [{ quick: true, ...rounds }, /^--quick applies only/],
   [{ properties: ["EventuallyRecovers", stable], ...rejoin }, /chooses its own faults/],
@@ -39,7 +39,7 @@ test("a release has no quick check", () => {
   expect(() => planFor("etcd-3.6", { quick: true })).toThrow(/^--quick applies only/);
 });
 
-test.for<QuestionOptions>([
+test.for<CheckRequestOptions>([
   { seed: 2, effort: 2, latency: 1, maxStates: 10, ...rejoin },
   { seed: 2, effort: 2, properties: ["EventuallyRecovers"] },
   { properties: ["RecoveryTime"] },

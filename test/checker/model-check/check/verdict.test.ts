@@ -12,10 +12,10 @@ import {
 import { isLivelock, type Result, type SearchKind } from "#checker/model-check/check/result.ts";
 import type { Task } from "#checker/model-check/check/task.ts";
 import {
-  decideAnswer,
-  findCulprit,
+  decideOverallVerdict,
+  findPrimaryFailure,
   findFatalError,
-  listCulprits,
+  listPrimaryFailures,
   selectForEachProperty,
 } from "#checker/model-check/check/primary-failure.ts";
 import { exitCodes } from "#checker/cli/exit-codes.ts";
@@ -65,7 +65,7 @@ const unexercised = buildResult("LogMatching", "vacuous");
 const estimate = buildResult("RecoveryTime", "estimated");
 const leftOut = buildResult(stable, "not checked");
 
-specify("a check", (results: Result[]) => decideAnswer(buildRow(results)), {
+specify("a check", (results: Result[]) => decideOverallVerdict(buildRow(results)), {
   pass: {
     "everything holds or is estimated": [safe, estimate],
     "there are only samples": [buildResult("NoPanic", "none found")],
@@ -98,7 +98,7 @@ specify("a check", (results: Result[]) => decideAnswer(buildRow(results)), {
 
 specify(
   "a check in which the user has named the first property",
-  (results: Result[]) => decideAnswer(buildRow(results, results[0]!.property)),
+  (results: Result[]) => decideOverallVerdict(buildRow(results, results[0]!.property)),
   {
     pass: {
       "it is an estimate": [estimate, unexercised],
@@ -111,7 +111,7 @@ specify(
 
 specify(
   "a comparison",
-  (results: Result[]) => decideAnswer(...results.map((each) => buildRow([each]))),
+  (results: Result[]) => decideOverallVerdict(...results.map((each) => buildRow([each]))),
   {
     pass: { "every row passes": [safe, safe] },
     fail: { "one row fails": [undecided, unsafe, safe] },
@@ -123,8 +123,8 @@ specify(
 );
 
 test("a base neither excuses a violation nor adds one", () => {
-  expect(decideAnswer({ ...buildRow([unsafe]), besideBase: [unsafe] })).toBe("fail");
-  expect(decideAnswer({ ...buildRow([safe]), besideBase: [unsafe] })).toBe("pass");
+  expect(decideOverallVerdict({ ...buildRow([unsafe]), besideBase: [unsafe] })).toBe("fail");
+  expect(decideOverallVerdict({ ...buildRow([safe]), besideBase: [unsafe] })).toBe("pass");
 });
 
 test("an error takes the place of the answer, unless some row has a violation", () => {
@@ -194,8 +194,8 @@ test("the result that best explains an answer comes first", () => {
     buildResult("Mine", "vacuous"),
   ];
   const row = buildRow([safe, ...ordered.toReversed()]);
-  expect(listCulprits(row)).toEqual(ordered);
-  expect(findCulprit(row)).toBe(ordered[0]);
+  expect(listPrimaryFailures(row)).toEqual(ordered);
+  expect(findPrimaryFailure(row)).toBe(ordered[0]);
 });
 
 // The coverage of a change

@@ -2,8 +2,8 @@
 
 import { describe, expect, test } from "vitest";
 
-import type { QuestionOptions } from "#checker/model-check/check/check-options.ts";
-import { stateAnswer } from "#checker/model-check/check/report/headline.ts";
+import type { CheckRequestOptions } from "#checker/model-check/check/check-options.ts";
+import { formatHeadline } from "#checker/model-check/check/report/headline.ts";
 import { contrastRows } from "#checker/model-check/check/report/differences.ts";
 import { summarizeRow } from "#checker/model-check/check/report/json.ts";
 import { formatJunitReport } from "#checker/model-check/check/report/junit.ts";
@@ -83,7 +83,7 @@ describe("the base", () => {
     ]);
   });
 
-  slowTest.for<[string, QuestionOptions]>([
+  slowTest.for<[string, CheckRequestOptions]>([
     ["unknown", { scenario: "leader-down" }],
     ["fail", { set: ["preVote=false"] }],
   ])("gets no advice on declarations from one scenario (%s)", async ([verdict, options]) => {
@@ -117,7 +117,7 @@ describe("the base", () => {
 describe("a FAIL", () => {
   slowTest("says if the base fails after the same actions", async () => {
     const row = await search(write(`rules: { fsync: "never" }, ${harmlessStep}`), "random-faults");
-    expect(stateAnswer(row)).toContain(
+    expect(formatHeadline(row)).toContain(
       "Its base, etcd-3.6+declared, fails too after the same actions.",
     );
     expect(formatJunitReport([row]).match(/fails too after the same actions/g)).toHaveLength(1);
@@ -135,7 +135,7 @@ describe("a FAIL", () => {
         "after-faults",
         "generated-starts",
       );
-      expect(stateAnswer(row)).toContain("livelocks there too, though perhaps in another way.");
+      expect(formatHeadline(row)).toContain("livelocks there too, though perhaps in another way.");
       expect(chooseHint(row)).toContain('unsupported: ["membership"]');
       // That base has PreVote, which this library lacks.
       expect(chooseHint(row)).not.toContain("etcd-3.6");
@@ -166,7 +166,7 @@ describe("a FAIL", () => {
 });
 
 describe("an unsupported feature", () => {
-  test.for<[QuestionOptions, string]>([
+  test.for<[CheckRequestOptions, string]>([
     [{ scenario: "reads" }, "no reads"],
     [{ properties: ["LinearizableReads"] }, "no reads"],
     [{ scenario: "replace-member" }, "no membership changes"],
@@ -182,7 +182,7 @@ describe("an unsupported feature", () => {
 
   test("is named by a PASS, and in its report", () => {
     const row = buildRow(write('unsupported: ["membership", "reads"]'), [safe]);
-    expect(stateAnswer(row)).toMatch(
+    expect(formatHeadline(row)).toMatch(
       /It declares no reads and no membership changes.* entries late/,
     );
     expect(summarizeRow(row).unsupported).toEqual(["reads", "membership"]);
@@ -198,7 +198,7 @@ describe("an unsupported feature", () => {
       properties.includes("LinearizableReads"),
     );
     expect(new Set(withReads.map(({ search }) => search.kind))).toEqual(new Set(["alone"]));
-    expect(stateAnswer({ question: plan.question, results: [safe], besideBase: [] })).toContain(
+    expect(formatHeadline({ question: plan.question, results: [safe], besideBase: [] })).toContain(
       "mine declares no reads, so those were not tried in a mixture.",
     );
   });

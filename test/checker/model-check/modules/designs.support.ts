@@ -5,10 +5,10 @@ import { expect } from "vitest";
 
 import { codeCoverage } from "#checker/verdict/coverage.ts";
 import { isViolation } from "#checker/verdict/result.ts";
-import type { QuestionOptions } from "#checker/model-check/check/check-options.ts";
+import type { CheckRequestOptions } from "#checker/model-check/check/check-options.ts";
 import type { Row } from "#checker/model-check/check/result.ts";
-import { decideAnswer } from "#checker/model-check/check/primary-failure.ts";
-import { formatCheckScreen } from "#checker/cli/output/check-output.ts";
+import { decideOverallVerdict } from "#checker/model-check/check/primary-failure.ts";
+import { formatCheckOutput } from "#checker/cli/output/check-output.ts";
 import { verifyTrace } from "#checker/library/replay/verify.ts";
 import { findCase } from "#test/support/corpus.ts";
 import {
@@ -41,7 +41,7 @@ export function copyFromGuide(name: string): string {
 }
 
 /** A part of a check. */
-export type Part = QuestionOptions & {
+export type Part = CheckRequestOptions & {
   /** The searches to run, as `selectTasks` names them. Default: all. */
   readonly row?: string | readonly string[];
   readonly property?: string;
@@ -69,9 +69,9 @@ export async function checkPart(
   }
 
   const results = outcome.results.filter((result) => result.property !== codeCoverage);
-  return { ...outcome, found: decideAnswer({ ...outcome, results }) };
+  return { ...outcome, found: decideOverallVerdict({ ...outcome, results }) };
 }
 
 /** Returns the screen of a check on one line. */
 export const formatScreen = (row: Row, verbose = false): string =>
-  formatCheckScreen([row], { elapsedMs: 0, verbose }).replaceAll(/\s+/g, " ");
+  formatCheckOutput([row], { elapsedMs: 0, verbose }).replaceAll(/\s+/g, " ");

@@ -2,7 +2,7 @@
 
 import { expect } from "vitest";
 
-import type { QuestionOptions } from "#checker/model-check/check/check-options.ts";
+import type { CheckRequestOptions } from "#checker/model-check/check/check-options.ts";
 import { check } from "#test/support/api.ts";
 import { planFor, runPlan, selectTasks } from "#test/support/plan.ts";
 import { extendedTest, slowTest } from "#test/support/suite.ts";
@@ -23,7 +23,7 @@ export const variant = {
   },
 };`;
 
-slowTest.for<[string, QuestionOptions]>([
+slowTest.for<[string, CheckRequestOptions]>([
   ["crashed", { scenario: "leader-crash", electionTick: 3, proposals: 0 }],
   ["removed", { scenario: "replace-member", crashes: 0, changes: ["remove"] }],
 ])("a %s member has only its durable fields", async ([, options]) => {

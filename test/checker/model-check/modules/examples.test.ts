@@ -3,7 +3,7 @@
 import { sumBy, uniqBy } from "es-toolkit";
 import { expect } from "vitest";
 
-import { formatCheckScreen } from "#checker/cli/output/check-output.ts";
+import { formatCheckOutput } from "#checker/cli/output/check-output.ts";
 import { findCase } from "#test/support/corpus.ts";
 import { extendedTest, slowTest } from "#test/support/suite.ts";
 import { checkPart, formatScreen, type Part } from "./designs.support.ts";
@@ -72,7 +72,7 @@ extendedTest("eager-commit makes a follower panic, but guarded-commit is safe", 
 extendedTest("a PASS with a line of every kind takes 20 lines and a footnote", async () => {
   const row = await checkPart(findCase("startup-grace"), { scale: 0.2 });
   const saved = { directory: "out", page: "index.html", traces: new Map() };
-  const screen = formatCheckScreen([row], { elapsedMs: 0, saved });
+  const screen = formatCheckOutput([row], { elapsedMs: 0, saved });
   expect(screen).toMatch(/^PASS.*Small scenarios.*Random searches.*Safety proof.*Beside its base/s);
   expect(screen).toMatch(/only\s+2\s+entries\s+behind/);
   const withoutFootnote = screen.replace(/^\* Assumes.*\n(?: {2}.*\n)*/m, "");

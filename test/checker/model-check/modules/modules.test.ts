@@ -8,7 +8,7 @@ import { readFileSync } from "node:fs";
 import { expect, test } from "vitest";
 
 import { replay } from "#checker/api.ts";
-import { listQuestions } from "#checker/model-check/check/check-request.ts";
+import { listCheckRequests } from "#checker/model-check/check/check-request.ts";
 import { runTask } from "#checker/model-check/check/run-task.ts";
 import { checkModel } from "#checker/core/check-model.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
@@ -199,7 +199,7 @@ test("a repeated vote request is not an election timeout", () => {
 
 test("rejects two different variants with the same name", () => {
   const file = writeFile(readFileSync(writeModule(""), "utf8"), "etcd-3.4.mjs");
-  expect(() => listQuestions([resolveVariant(file), resolveVariant("etcd-3.4")], {})).toThrow(
+  expect(() => listCheckRequests([resolveVariant(file), resolveVariant("etcd-3.4")], {})).toThrow(
     "etcd-3.4",
   );
 });

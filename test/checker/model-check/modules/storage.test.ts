@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { expect, test, type TestContext } from "vitest";
 
 import { replay, update, type VariantModule } from "#checker/api.ts";
-import type { QuestionOptions } from "#checker/model-check/check/check-options.ts";
+import type { CheckRequestOptions } from "#checker/model-check/check/check-options.ts";
 import type { ModelOptions } from "#checker/model-check/options/schema.ts";
 import { resolveVariant } from "#checker/model-check/options/setup.ts";
 import { hasPowerLosses } from "#model/cluster/scenarios/scenarios.ts";
@@ -69,7 +69,7 @@ slowTest("a variant keeps its release under another name", async () => {
   expect((await checkPart(`${renamed}+parallel-fsync`, part)).verdict).toBe("fail");
 });
 
-test.for<[string, QuestionOptions, string[]]>([
+test.for<[string, CheckRequestOptions, string[]]>([
   ["etcd-3.6", {}, []],
   ["etcd-3.6+no-fsync", {}, ["everydayFault", "randomFaults", "otherScenario"]],
   [
@@ -89,7 +89,7 @@ test.for<[string, QuestionOptions, string[]]>([
   expect(new Set(tasks.map(({ search }) => search.aside ?? search.kind))).toEqual(new Set(kinds));
 });
 
-test.for<[string, QuestionOptions, string]>([
+test.for<[string, CheckRequestOptions, string]>([
   ["etcd-3.6", {}, "the writes of etcd-3.6 take no time"],
   ["etcd-3.6+no-fsync", { scenario: "rejoin", powerLosses: 1 }, "add --restarts 1"],
   ["etcd-3.6+no-fsync", { restarts: 0 }, "add --restarts 1"],

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 
-import type { QuestionOptions } from "#checker/model-check/check/check-options.ts";
+import type { CheckRequestOptions } from "#checker/model-check/check/check-options.ts";
 import type { ModelOptions } from "#checker/model-check/options/schema.ts";
 import { buildModel, resolveModelOptions } from "#checker/model-check/options/setup.ts";
 import { ask } from "#test/checker/model-check/check/support.ts";
@@ -82,7 +82,7 @@ test.for([
 );
 
 test("a fault or a bound means the same in --set as in an option, and can be given once", () => {
-  const listPlanned = (options: QuestionOptions) => planFor("etcd-3.6", options).tasks;
+  const listPlanned = (options: CheckRequestOptions) => planFor("etcd-3.6", options).tasks;
   expect(listPlanned({ set: ["dup=1", "max-campaigns=2", "order=any", "mn-1.term=151"] })).toEqual(
     listPlanned({ dup: 1, maxCampaigns: 2, order: "any", set: ["mn-1.term=151"] }),
   );

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 
-import { createQuestion, listQuestions } from "#checker/model-check/check/check-request.ts";
+import { createCheckRequest, listCheckRequests } from "#checker/model-check/check/check-request.ts";
 import type { ModelOptions } from "#checker/model-check/options/schema.ts";
 import { buildModel, resolveScenario, resolveVariant } from "#checker/model-check/options/setup.ts";
 import { withTimers } from "#checker/model-check/options/timers.ts";
@@ -18,7 +18,7 @@ test.for<[ModelOptions, number, number, string]>([
   [{ scenario: "bootstrap", heartbeatInterval: 100 }, 100, 10, "election-timeout=1000ms"],
 ])("%j gives ticks of %i ms and a timeout of %i", ([options, tickMs, electionTick, timeout]) => {
   expect(buildModel(variant, options).scenario).toMatchObject({ tickMs, electionTick });
-  expect(createQuestion(variant, options).changes).toEqual([
+  expect(createCheckRequest(variant, options).changes).toEqual([
     `heartbeat-interval=${tickMs}ms`,
     timeout,
   ]);
@@ -44,7 +44,7 @@ test("a member's own timeout keeps its length when the heartbeat changes", () =>
 });
 
 test("a comparison states once the timer that its rows share", () => {
-  const rows = listQuestions([variant], {}, [
+  const rows = listCheckRequests([variant], {}, [
     { heartbeatInterval: 100 },
     { heartbeatInterval: 300 },
   ]);

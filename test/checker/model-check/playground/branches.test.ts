@@ -83,7 +83,7 @@ function playRandomly(
         ? 1 + random.drawInteger(3)
         : random.drawInteger(listNextSteps(branch).length);
     const argument = kind === "release" ? random.pick(etcdVariants).name : String(number);
-    const after = random.happens(20)
+    const after = random.chance(20)
       ? random.drawInteger(branch.steps.length + 1)
       : branch.steps.length;
     try {

@@ -16,7 +16,7 @@ import { runCheck } from "#checker/model-check/check/run-plan.ts";
 import { connectToRedis, nameJob } from "#checker/model-check/check/executors/queue-connection.ts";
 import { TaskQueue } from "#checker/model-check/check/executors/queue.ts";
 import type { Task } from "#checker/model-check/check/task.ts";
-import { decideAnswer } from "#checker/model-check/check/primary-failure.ts";
+import { decideOverallVerdict } from "#checker/model-check/check/primary-failure.ts";
 import { writeModule } from "#test/checker/model-check/modules/modules.support.ts";
 import { planFor, scaleSamples, selectTasks } from "#test/support/plan.ts";
 import {
@@ -125,7 +125,7 @@ extendedTest(
     await awaitText(worker.err, "started");
 
     const plan = { ...planFor("etcd-3.4", options), tasks: [planTask("etcd-3.4"), endless] };
-    expect(decideAnswer(await runCheck(plan, failing.queue.execute))).toBe("fail");
+    expect(decideOverallVerdict(await runCheck(plan, failing.queue.execute))).toBe("fail");
     const waiting = await findKey(`waiting:${nameJob(endless)}`);
     await pollUntil("one command to wait", 600, async () => (await redis.scard(waiting)) === 1);
     expect(worker.err().match(/\w+(?=: etcd-3\.6)/g)).toEqual(["started"]);

@@ -9,7 +9,7 @@
 
 import { compact, pick, union } from "es-toolkit";
 
-import type { Question } from "#checker/model-check/check/check-request.ts";
+import type { CheckRequest } from "#checker/model-check/check/check-request.ts";
 import { excludesStart } from "#checker/model-check/check/skip-reasons.ts";
 import {
   isAllowed,
@@ -57,13 +57,13 @@ export const listDefaultNames = (size = usualSize): MemberNames =>
 export const [first, second, third] = listDefaultNames() as [string, string, string];
 
 /** With more than three members, a search of an everyday fault may be too large to finish. */
-export const hasLargeCluster = ({ options: { members = usualSize } }: Question): boolean =>
+export const hasLargeCluster = ({ options: { members = usualSize } }: CheckRequest): boolean =>
   members > usualSize;
 
 /** Returns one search for each target. The likeliest to show a bug comes first. */
 export function forEachTarget(
   likeliest: string,
-  define: (target: string, members: MemberNames, question: Question) => Fault,
+  define: (target: string, members: MemberNames, question: CheckRequest) => Fault,
 ): SearchLister {
   return (question) =>
     union([likeliest], listDefaultNames()).flatMap((target) =>
@@ -112,7 +112,7 @@ export const maxFaultStates = 200_000;
  * @param define - Returns null if the cluster lacks the target. If every cluster does, there is no search.
  */
 export function searchFirstAllowed(
-  question: Question,
+  question: CheckRequest,
   preferred: readonly number[],
   define: (members: MemberNames) => Fault | null,
 ): Search[] {
@@ -148,14 +148,14 @@ const nameFault = ({ id, where, isLarge }: Fault, setup: ModelSetup): Search => 
 });
 
 /** Returns the search of the first start that the module allows. If it allows none, the screen says so. */
-export function searchIfAllowed(fault: Fault, question: Question): Search {
+export function searchIfAllowed(fault: Fault, question: CheckRequest): Search {
   const setups = buildSetups(fault, question);
   const setup = setups.find(isAllowed);
   if (setup !== undefined) return nameFault(fault, setup);
   return withSkipReason(nameFault(fault, setups[0]!), "notPromised", excludesStart);
 }
 
-export function toSearch(fault: Fault, question: Question): Search {
+export function toSearch(fault: Fault, question: CheckRequest): Search {
   const { delay = 0 } = fault;
   const setups = buildSetups(fault, question);
   const canRecover = (each: ModelSetup) => fault.mayStopQuorum || keepsQuorums(each);
@@ -175,7 +175,7 @@ export function toSearch(fault: Fault, question: Question): Search {
 }
 
 /** Returns a model for each start, with the user's timers if there are any. */
-function buildSetups({ starts, delay }: Fault, question: Question): ModelSetup[] {
+function buildSetups({ starts, delay }: Fault, question: CheckRequest): ModelSetup[] {
   return starts.map((start) => {
     const timers = { electionTick: start.electionTick, heartbeatInterval: start.tickMs };
     const usual = buildSuiteSetup(question, { ...timers, delay: delay ?? "sync" });

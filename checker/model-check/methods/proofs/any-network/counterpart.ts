@@ -37,7 +37,7 @@ import {
   eraseHiddenState,
   isAssumedAlwaysInFlight,
   isPossibleAppend,
-  listRivalVoteRequests,
+  listCompetingVoteRequests,
   listRunsWithSnapshot,
   listSpontaneousInputs,
   asLeaderlessFollower,
@@ -173,7 +173,7 @@ function guessSpontaneousInput(
 function listDeliveriesBySender(node: NodeState, message: Message): InputWithoutTimeoutDraws[][] {
   const asItIs = [createDeliveryInput(message)];
   if (message.type !== "MsgVote") return [asItIs];
-  return [asItIs, listRivalVoteRequests(node, message.from).map(createDeliveryInput)];
+  return [asItIs, listCompetingVoteRequests(node, message.from).map(createDeliveryInput)];
 }
 
 const hasCounterpart = (

@@ -36,9 +36,9 @@ import {
   createDeliveryInput,
   currentTermPlaceholder,
   isAssumedAlwaysInFlight,
-  isRivalCampaignMessage,
+  isCompetingCampaignMessage,
   listPossibleAppends,
-  listRivalCampaignMessages,
+  listCompetingCampaignMessages,
   listSpontaneousInputs,
   logEntriesKey,
   onlyElectableNodeId,
@@ -108,7 +108,7 @@ export class MemberTransitions {
   readonly listSpontaneous = memoizeByIds((source: NodeNumber): readonly MemberTransition[] => {
     const { rules } = this.protocol;
     const node = this.nodes.valueOf(source);
-    const rivals = listRivalCampaignMessages(node, rules).map(createDeliveryInput);
+    const rivals = listCompetingCampaignMessages(node, rules).map(createDeliveryInput);
     const inputs = [...listSpontaneousInputs(node, rules), ...rivals];
 
     const transitions = inputs.flatMap((input) => this.#applyInput(source, input));
@@ -204,7 +204,7 @@ function findViolations({ node, input, result }: AuditedCall): InvariantBitmask 
 
 /** Tests whether the search must record that a message was sent. It assumes the others to be in flight. */
 const isTracked = (message: Message): boolean =>
-  !isAssumedAlwaysInFlight(message) && !isRivalCampaignMessage(message);
+  !isAssumedAlwaysInFlight(message) && !isCompetingCampaignMessage(message);
 
 const isRivalLeader = ({ id, role }: NodeState): boolean =>
   role === "leader" && id !== onlyElectableNodeId;

@@ -12,7 +12,7 @@
 
 import { groupBy } from "es-toolkit";
 
-import { sometimes, type Random } from "#checker/core/random.ts";
+import { evenChancePercent, type Random } from "#checker/core/random.ts";
 import { incrementIndex, type Term } from "#model/raft/ids.ts";
 import { withTimeoutDraws, type StepFunctionCall } from "#model/raft/inputs.ts";
 import { lastIndex, lastIndexOfEntries } from "#model/raft/log.ts";
@@ -133,7 +133,7 @@ export class StepGenerator {
     const ids = random.pick(protocol.renamings);
     const relabeling = { permutation: ids, termOf, entryTermOf: termOf };
 
-    const timers = random.happens(sometimes)
+    const timers = random.chance(evenChancePercent)
       ? real.node
       : chooseTimers(real, (range) => this.#pickIn(range));
     const node = copyTimers(timers, relabelNode(abstract.node, relabeling));

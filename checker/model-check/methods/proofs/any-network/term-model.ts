@@ -221,12 +221,12 @@ export function listSpontaneousInputs(
  * Tests whether a message belongs to the campaign of a member other than {@link
  * onlyElectableNodeId}.
  */
-export const isRivalCampaignMessage = ({ type, from, to }: Message): boolean =>
+export const isCompetingCampaignMessage = ({ type, from, to }: Message): boolean =>
   (type === "MsgVote" && from !== onlyElectableNodeId) ||
   (type === "MsgVoteResp" && to !== onlyElectableNodeId);
 
 /** Lists the vote requests with the most and the least up-to-date log possible. */
-export function listRivalVoteRequests(node: NodeState, from: NodeId): Message[] {
+export function listCompetingVoteRequests(node: NodeState, from: NodeId): Message[] {
   const term = currentTermPlaceholder;
   const newestLog = { logTerm: term, index: lastIndex(node.log) };
   return [
@@ -239,13 +239,13 @@ export function listRivalVoteRequests(node: NodeState, from: NodeId): Message[] 
  * Lists the vote requests and granted votes that a node can receive from campaigns of members other
  * than {@link onlyElectableNodeId}.
  */
-export function listRivalCampaignMessages(node: NodeState, rules: RaftRules): Message[] {
+export function listCompetingCampaignMessages(node: NodeState, rules: RaftRules): Message[] {
   return listPeerIds(node, rules)
     .flatMap((peer) => [
-      ...listRivalVoteRequests(node, peer),
+      ...listCompetingVoteRequests(node, peer),
       createIncomingMessage(node, peer, "MsgVoteResp", { term: currentTermPlaceholder }),
     ])
-    .filter(isRivalCampaignMessage);
+    .filter(isCompetingCampaignMessage);
 }
 
 /**

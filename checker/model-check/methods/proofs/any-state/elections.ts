@@ -17,7 +17,7 @@ import type { EveryField } from "#model/raft/update.ts";
 import type { Protocol } from "./checked-steps.ts";
 import type { AbstractMember, RelativeTerm } from "./representatives.ts";
 import {
-  listAnswers,
+  listReplies,
   listTallies,
   listTimeouts,
   type AbstractMessage,
@@ -62,7 +62,7 @@ export function createElectionModel(protocol: Protocol) {
 
   function computeSteps(member: AbstractMember, message?: AbstractMessage): AnyStateStep[] {
     if (message === undefined) return listTimeouts(member, protocol);
-    if (member.campaign === undefined) return listAnswers(member, message, protocol);
+    if (member.campaign === undefined) return listReplies(member, message, protocol);
     return listTallies(member, message, protocol);
   }
 

@@ -54,7 +54,7 @@ export const listTimeouts = (member: AbstractMember, protocol: Protocol): AnySta
   listSteps(member, protocol, (node) => (node.role === "leader" ? [] : [timeOut(node, protocol)]));
 
 /** Lists the ways in which a member can handle a request of the campaigner. */
-export const listAnswers = (
+export const listReplies = (
   member: AbstractMember,
   request: AbstractMessage,
   protocol: Protocol,

@@ -32,7 +32,7 @@ import type { UntimedNode, UntimedStep } from "./interner.ts";
 import { listHandlingSteps, type UntimedCluster } from "./silence.ts";
 import {
   allMembers,
-  findHub,
+  findCentralMember,
   hasMember,
   noMembers,
   onlyMember,
@@ -86,7 +86,7 @@ export function listForcedDeliveries(
 }
 
 function chooseReduction(cluster: UntimedCluster, state: UntimedState): Reduction {
-  const hub = findHub(state.messages);
+  const hub = findCentralMember(state.messages);
   if (hub === null || mayBypassHub(cluster, state, hub) || mayHubReconnect(state, hub))
     return { kind: "none" };
 

@@ -65,7 +65,7 @@ export const memberWithId = (members: readonly UntimedMember[], id: NodeId): Unt
  *
  * @returns Its index, or null if there is no such member or the network is empty.
  */
-export function findHub(messages: readonly UntimedMessage[]): number | null {
+export function findCentralMember(messages: readonly UntimedMessage[]): number | null {
   let hub: number | null = null;
   for (const { isRequest, from, to } of messages) {
     const member = isRequest ? from : to;

@@ -25,7 +25,7 @@ import { lastTerm } from "#model/raft/log.ts";
 import { isReductionApplicable } from "#model/reductions/applicability.ts";
 import type { UntimedMessage, UntimedNode } from "./interner.ts";
 import { listHandlingSteps, type UntimedCluster } from "./silence.ts";
-import { findHub, type UntimedMember, type UntimedState } from "./state.ts";
+import { findCentralMember, type UntimedMember, type UntimedState } from "./state.ts";
 
 /** Tests whether member `i` is offered a write. */
 export function mayPropose(cluster: UntimedCluster, state: UntimedState, i: number): boolean {
@@ -96,7 +96,7 @@ function isPreVoteFailing(
   const { losses, crashes, restarts, partitions, heals } = budget;
   if (losses + crashes + restarts + partitions + heals > 0) return false;
   // With two pre-votes, a voter could lose its own, forget its leader, and then grant the other.
-  if (findHub(messages) === null) return false;
+  if (findCentralMember(messages) === null) return false;
 
   const isPartOfFailure = (message: UntimedMessage): boolean =>
     message.type === "MsgPreVote"

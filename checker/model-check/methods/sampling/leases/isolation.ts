@@ -9,7 +9,7 @@
  * Each isolation draws its own variation of this script in the constructor.
  */
 
-import { rarely, sometimes, usually } from "#checker/core/random.ts";
+import { lowChancePercent, evenChancePercent, highChancePercent } from "#checker/core/random.ts";
 import type { ModelNemesis } from "#checker/model-check/methods/sampling/nemesis/nemesis.ts";
 import type { MessageFilter } from "#checker/model-check/methods/sampling/nemesis/network.ts";
 import type { NodeId } from "#model/raft/ids.ts";
@@ -41,10 +41,14 @@ export class Isolation {
   ) {
     const { random, rules, runner } = nemesis;
     const maxHeadStart = maxHeadStartPerMember * rules.members.length;
-    this.#tickOrder = random.shuffle(random.happens(usually) ? reader.peers : rules.members);
-    this.#deliversAfterEachTick = random.happens(sometimes);
-    this.#actionsBeforePartition = random.happens(sometimes) ? 0 : random.drawInteger(maxHeadStart);
-    this.#renewalPercent = random.pick([0, rarely, 100]);
+    this.#tickOrder = random.shuffle(
+      random.chance(highChancePercent) ? reader.peers : rules.members,
+    );
+    this.#deliversAfterEachTick = random.chance(evenChancePercent);
+    this.#actionsBeforePartition = random.chance(evenChancePercent)
+      ? 0
+      : random.drawInteger(maxHeadStart);
+    this.#renewalPercent = random.pick([0, lowChancePercent, 100]);
 
     // If the read must be forwarded by a follower, that follower stays with the reader.
     const side = [reader.id, reader.findLease()?.contact];
@@ -74,7 +78,7 @@ export class Isolation {
 
   #maybeRenew(): void {
     const { nemesis, reader } = this;
-    if (!nemesis.random.happens(this.#renewalPercent)) return;
+    if (!nemesis.random.chance(this.#renewalPercent)) return;
     reader.renew();
     if (!reader.hasLease()) this.#renewalPercent = 0;
     // The renewal has delayed all messages that it did not need, including those of the election.

@@ -13,7 +13,7 @@
  * observes every action, and reads as soon as the answer would be stale.
  */
 
-import { sometimes, usually } from "#checker/core/random.ts";
+import { evenChancePercent, highChancePercent } from "#checker/core/random.ts";
 import type { ModelNemesis } from "#checker/model-check/methods/sampling/nemesis/nemesis.ts";
 import { request } from "#checker/model-check/methods/sampling/nemesis/requests.ts";
 import type { NodeId } from "#model/raft/ids.ts";
@@ -31,7 +31,7 @@ const maxRepetitions = 3;
 export function attackLease(nemesis: ModelNemesis, reader: LeaseReader): void {
   const { random, rules } = nemesis;
   const maybeRenew = (): void => {
-    if (!reader.hasLease() && random.happens(usually)) reader.renew();
+    if (!reader.hasLease() && random.chance(highChancePercent)) reader.renew();
   };
 
   // 1. Get a lease. In half of the attacks, hold it for up to an election timeout.
@@ -39,7 +39,7 @@ export function attackLease(nemesis: ModelNemesis, reader: LeaseReader): void {
   holdLease(nemesis, reader, random.pick([0, random.drawInteger(rules.electionTick)]));
 
   // 2. Try to break the promises on which the lease rests.
-  while (random.happens(sometimes)) {
+  while (random.chance(evenChancePercent)) {
     disturb(nemesis, reader);
     maybeRenew();
   }
@@ -76,7 +76,7 @@ function pickTargets(
   const anyMember = random.pick(rules.members);
   // These two may erase a promise, so they often hit all members that may have given one.
   if (kind === "restart" || kind === "input")
-    return random.happens(sometimes) ? reader.peers : [anyMember];
+    return random.chance(evenChancePercent) ? reader.peers : [anyMember];
   // The others are requests for a leader, which the reader usually is.
-  return random.happens(usually) ? [reader.id] : [anyMember];
+  return random.chance(highChancePercent) ? [reader.id] : [anyMember];
 }

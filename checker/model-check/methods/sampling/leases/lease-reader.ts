@@ -5,7 +5,7 @@
  * then exchanges heartbeats with b only, so c hears nothing, and is free to campaign.
  */
 
-import { rarely, usually } from "#checker/core/random.ts";
+import { lowChancePercent, highChancePercent } from "#checker/core/random.ts";
 import type { ModelNemesis } from "#checker/model-check/methods/sampling/nemesis/nemesis.ts";
 import {
   isWithin,
@@ -47,11 +47,11 @@ export class LeaseReader {
   /** Tries to get the reader a lease, which may fail. */
   renew(): void {
     const { random } = this.nemesis;
-    if (random.happens(usually)) {
+    if (random.chance(highChancePercent)) {
       // Some designs ask for a lease with each heartbeat, and others only when a client reads.
-      this.nemesis.act(random.happens(usually) ? "tick" : "read", this.id);
+      this.nemesis.act(random.chance(highChancePercent) ? "tick" : "read", this.id);
     }
-    if (random.happens(rarely)) this.#deliverAnswersLate();
+    if (random.chance(lowChancePercent)) this.#deliverAnswersLate();
     this.deliverRenewals();
   }
 

@@ -12,7 +12,7 @@
 
 import { minBy } from "es-toolkit";
 
-import { rarely } from "#checker/core/random.ts";
+import { lowChancePercent } from "#checker/core/random.ts";
 import type { ExecutionSource } from "#checker/model-check/methods/sampling/execution-source.ts";
 import { listSupporters } from "#checker/model-check/methods/sampling/nemesis/groups.ts";
 import { takeMove, takeModelMoves } from "#checker/model-check/methods/sampling/nemesis/moves.ts";
@@ -61,7 +61,7 @@ export class LeaseSearch {
   runExecution(): ModelNemesis {
     this.#executions += 1;
     if (this.#executions % executionsPerRound === 0) this.#saved.clear();
-    const beginsAnew = this.#saved.size === 0 || this.source.random.happens(rarely);
+    const beginsAnew = this.#saved.size === 0 || this.source.random.chance(lowChancePercent);
     return beginsAnew ? this.#beginAnew() : this.#resume();
   }
 
@@ -88,7 +88,7 @@ export class LeaseSearch {
     const weight = this.#detector.findLease(nemesis, reader.id) === null ? weightWithoutLease : 1;
 
     this.#lastSituation = situation.name;
-    if (random.happens(rarely)) takeMove(nemesis);
+    if (random.chance(lowChancePercent)) takeMove(nemesis);
     else attackLease(nemesis, new LeaseReader(nemesis, this.#detector, reader));
 
     situation.cost += weight * (1 + nemesis.execution.length - start.execution.length);

@@ -6,7 +6,7 @@
  * deliveries, instead of occurring at random times.
  */
 
-import { rarely, sometimes, usually } from "#checker/core/random.ts";
+import { lowChancePercent, evenChancePercent, highChancePercent } from "#checker/core/random.ts";
 import type { NodeId } from "#model/raft/ids.ts";
 import { isMessageType, type Message, type MessageType } from "#model/raft/message.ts";
 import { maxDeliveries, type ModelNemesis } from "./nemesis.ts";
@@ -34,17 +34,17 @@ export function exchangeWithFaults(nemesis: ModelNemesis, group: readonly NodeId
   const { random, profile, network } = nemesis;
   let deliveriesLeft = maxDeliveries;
   let blockedType: MessageType | null = null;
-  if (random.happens(profile.incompleteMove)) {
-    if (random.happens(sometimes)) blockedType = random.pick(blockableTypes);
+  if (random.chance(profile.incompleteMove)) {
+    if (random.chance(evenChancePercent)) blockedType = random.pick(blockableTypes);
     else deliveriesLeft = random.drawInteger(shortMove);
   }
 
   while (deliveriesLeft > 0 && network.pending.length > 0) {
-    const message = random.happens(profile.reorder)
+    const message = random.chance(profile.reorder)
       ? network.takeRandom(random)
       : network.takeOldest();
     const isBlocked = message.type === blockedType || !isWithin(group, message);
-    if (isBlocked || (isRare(message) && random.happens(profile.rareMessageDelay))) {
+    if (isBlocked || (isRare(message) && random.chance(profile.rareMessageDelay))) {
       network.delay(message);
     } else {
       deliverWithFaults(nemesis, message);
@@ -58,37 +58,37 @@ export function exchangeWithFaults(nemesis: ModelNemesis, group: readonly NodeId
 export function deliverWithFaults(nemesis: ModelNemesis, message: Message): void {
   const { random, profile } = nemesis;
   const receiver = message.to;
-  moveOnBeforeAnswer(nemesis, message);
+  moveOnBeforeReply(nemesis, message);
   const commitBefore = nemesis.node(receiver).commit;
 
-  if (random.happens(profile.tick)) nemesis.act("tick", receiver);
-  if (random.happens(profile.powerLoss)) nemesis.act("stallDisk", receiver);
+  if (random.chance(profile.tick)) nemesis.act("tick", receiver);
+  if (random.chance(profile.powerLoss)) nemesis.act("stallDisk", receiver);
 
   nemesis.deliver(message);
 
   const hasUnsyncedWrites = nemesis.node(receiver).disk?.status === "behind";
-  if (hasUnsyncedWrites && random.happens(profile.powerLoss)) nemesis.losePower(receiver);
+  if (hasUnsyncedWrites && random.chance(profile.powerLoss)) nemesis.losePower(receiver);
   const hasCommitted = nemesis.node(receiver).commit > commitBefore;
-  if (hasCommitted && random.happens(profile.compaction)) nemesis.compact(receiver);
-  if (random.happens(profile.duplicate)) nemesis.deliver(message);
-  if (random.happens(profile.staleMessage)) deliverStaleMessage(nemesis, message);
-  if (random.happens(profile.interruption)) interrupt(nemesis, receiver);
+  if (hasCommitted && random.chance(profile.compaction)) nemesis.compact(receiver);
+  if (random.chance(profile.duplicate)) nemesis.deliver(message);
+  if (random.chance(profile.staleMessage)) deliverStaleMessage(nemesis, message);
+  if (random.chance(profile.interruption)) interrupt(nemesis, receiver);
 }
 
 /**
  * May let the member that awaits an answer give up just before that arrives. For example, a candidate times out
  * while its last vote is in flight, and gets it in its next round, or even after it has won that one.
  */
-export function moveOnBeforeAnswer(nemesis: ModelNemesis, { type, to }: Message): void {
+export function moveOnBeforeReply(nemesis: ModelNemesis, { type, to }: Message): void {
   const { random, profile, rules } = nemesis;
   // Any of a module's own types may be an answer.
   const isAwaited = promptAnswerTypes.includes(type) || !isMessageType(type);
-  if (!isAwaited || !random.happens(profile.lateAnswer)) return;
+  if (!isAwaited || !random.chance(profile.lateAnswer)) return;
 
-  if (random.happens(rarely)) nemesis.act("restart", to);
-  if (random.happens(usually)) nemesis.act("timeout", to);
+  if (random.chance(lowChancePercent)) nemesis.act("restart", to);
+  if (random.chance(highChancePercent)) nemesis.act("timeout", to);
   // An election has two requests and two answers for each member.
-  if (random.happens(sometimes))
+  if (random.chance(evenChancePercent))
     nemesis.flush(isVote, random.drawInteger(4 * rules.members.length));
 }
 
@@ -103,14 +103,15 @@ function deliverStaleMessage(nemesis: ModelNemesis, { from, to, term }: Message)
 
 /** Gives a member some old messages: usually delayed ones, and otherwise duplicates. */
 export function deliverLate(nemesis: ModelNemesis, member: NodeId): void {
-  if (nemesis.random.happens(rarely)) deliverDuplicates(nemesis, member);
+  if (nemesis.random.chance(lowChancePercent)) deliverDuplicates(nemesis, member);
   else deliverDelayed(nemesis, member);
 }
 
 function deliverDuplicates(nemesis: ModelNemesis, member: NodeId): void {
   const { term } = nemesis.node(member);
   const received = nemesis.network.delivered.filter((old) => old.to === member && old.term <= term);
-  for (const message of received) if (nemesis.random.happens(sometimes)) nemesis.deliver(message);
+  for (const message of received)
+    if (nemesis.random.chance(evenChancePercent)) nemesis.deliver(message);
 }
 
 /** Delivers one delayed message, or all that have something in common. */
@@ -119,7 +120,7 @@ function deliverDelayed(nemesis: ModelNemesis, member: NodeId): void {
   const delayed = network.delayed.filter(({ to }) => to === member);
   if (delayed.length === 0) return;
 
-  const prefersRare = delayed.some(isRare) && random.happens(sometimes);
+  const prefersRare = delayed.some(isRare) && random.chance(evenChancePercent);
   const example = random.pick(prefersRare ? delayed.filter(isRare) : delayed);
   const { term } = nemesis.node(member);
   const isExample: MessageFilter = (message) => message === example;

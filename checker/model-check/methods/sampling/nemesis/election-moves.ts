@@ -8,13 +8,13 @@
 
 import { difference } from "es-toolkit";
 
-import { rarely, sometimes, usually } from "#checker/core/random.ts";
+import { lowChancePercent, evenChancePercent, highChancePercent } from "#checker/core/random.ts";
 import { noNode, type NodeId } from "#model/raft/ids.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import {
   deliverLate,
   deliverWithFaults,
-  moveOnBeforeAnswer,
+  moveOnBeforeReply,
   exchangeWithFaults,
 } from "./deliveries.ts";
 import { isAsUpToDate, listSupporters, pickGroup, pickQuorum } from "./groups.ts";
@@ -31,19 +31,19 @@ export function electSomeone(nemesis: ModelNemesis): void {
   const candidate = pickCandidate(nemesis);
   const { id } = candidate;
   const voters = pickVoters(nemesis, candidate);
-  if (!elect(nemesis, id, random.happens(rarely) ? rules.members : voters)) return;
+  if (!elect(nemesis, id, random.chance(lowChancePercent) ? rules.members : voters)) return;
 
-  if (runner.start.handsOver && random.happens(sometimes)) return handOver(nemesis, id);
+  if (runner.start.handsOver && random.chance(evenChancePercent)) return handOver(nemesis, id);
 
   // The new leader has not committed anything yet.
-  if (random.happens(rarely)) deliverLate(nemesis, id);
-  if (random.happens(rarely)) interrupt(nemesis, id);
+  if (random.chance(lowChancePercent)) deliverLate(nemesis, id);
+  if (random.chance(lowChancePercent)) interrupt(nemesis, id);
   // If a change counts as soon as it is appended, one at this point causes Raft's bug of 2015.
   const countsChangesAtOnce = candidate.membership !== undefined;
-  if (countsChangesAtOnce && random.happens(sometimes)) request(nemesis, "change", id);
+  if (countsChangesAtOnce && random.chance(evenChancePercent)) request(nemesis, "change", id);
 
-  if (random.happens(usually))
-    exchangeWithFaults(nemesis, random.happens(sometimes) ? voters : pickGroup(nemesis, id));
+  if (random.chance(highChancePercent))
+    exchangeWithFaults(nemesis, random.chance(evenChancePercent) ? voters : pickGroup(nemesis, id));
 }
 
 /** Prefers a member that can win although it lacks entries, because it will overwrite those. */
@@ -60,7 +60,9 @@ function pickCandidate(nemesis: ModelNemesis): NodeState {
 
 /** Picks a bare quorum. Some have voters that should refuse, in case the variant lets them agree. */
 function pickVoters(nemesis: ModelNemesis, candidate: NodeState): NodeId[] {
-  const supporters = nemesis.random.happens(usually) ? listSupporters(nemesis, candidate) : null;
+  const supporters = nemesis.random.chance(highChancePercent)
+    ? listSupporters(nemesis, candidate)
+    : null;
   const allowed = supporters ?? nemesis.rules.members;
   const voters = pickQuorum(nemesis, candidate.id, allowed);
   // A second try may leave the old leader out, so that it does not learn of its successor.
@@ -78,7 +80,7 @@ function handOver(nemesis: ModelNemesis, leader: NodeId): void {
     isWithin([leader, to], message) && (message.from === leader || message.type !== "MsgApp");
   nemesis.flush(passes);
   nemesis.apply({ kind: "transfer", member: leader, draw: nemesis.draw, to });
-  if (nemesis.random.happens(rarely)) return retryTransfer(nemesis, leader, to);
+  if (nemesis.random.chance(lowChancePercent)) return retryTransfer(nemesis, leader, to);
   nemesis.flush(passes);
 }
 
@@ -109,7 +111,7 @@ function retryTransfer(nemesis: ModelNemesis, leader: NodeId, to: NodeId): void 
 export function contestElection(nemesis: ModelNemesis): void {
   const { random, network } = nemesis;
   const { members } = nemesis.rules;
-  for (const id of members) if (random.happens(usually)) expireLease(nemesis, id);
+  for (const id of members) if (random.chance(highChancePercent)) expireLease(nemesis, id);
   network.delayPending();
 
   const campaigns = 1 + random.drawInteger(3);
@@ -118,7 +120,7 @@ export function contestElection(nemesis: ModelNemesis): void {
   const maxMessages = 10 + random.drawInteger(40);
   for (let i = 0; i < maxMessages && network.pending.length > 0; i += 1) {
     const message = network.takeRandom(random);
-    if (isVote(message) && random.happens(usually)) deliverWithFaults(nemesis, message);
+    if (isVote(message) && random.chance(highChancePercent)) deliverWithFaults(nemesis, message);
     else network.delay(message);
   }
 }
@@ -126,7 +128,7 @@ export function contestElection(nemesis: ModelNemesis): void {
 /** Lets the others elect a leader and commit its entry, while all messages to a member are delayed. */
 export function commitWithout(nemesis: ModelNemesis, absent: NodeId): void {
   const { random } = nemesis;
-  if (random.happens(sometimes)) nemesis.flush(({ to }) => to !== absent);
+  if (random.chance(evenChancePercent)) nemesis.flush(({ to }) => to !== absent);
 
   const others = nemesis.execution.nodes.filter(({ id }) => id !== absent);
   const eligible = others.filter((node) => listSupporters(nemesis, node, others));
@@ -179,9 +181,9 @@ function exchangeVotes(
     if (role === "leader") return;
     const message = network.takeOldest();
     if (isVote(message) && isWithin(role === "preCandidate" ? preVoters : voters, message)) {
-      moveOnBeforeAnswer(nemesis, message);
+      moveOnBeforeReply(nemesis, message);
       nemesis.deliver(message);
-      if (random.happens(nemesis.profile.duplicate)) nemesis.deliver(message);
+      if (random.chance(nemesis.profile.duplicate)) nemesis.deliver(message);
     } else {
       network.delay(message);
     }

@@ -7,7 +7,7 @@
 
 import { difference } from "es-toolkit";
 
-import { sometimes } from "#checker/core/random.ts";
+import { evenChancePercent } from "#checker/core/random.ts";
 import type { NodeId } from "#model/raft/ids.ts";
 import { isLogAtLeastAsUpToDate, lastIndex, lastTerm } from "#model/raft/log.ts";
 import { isPromotable, membershipOf, votersOf } from "#model/raft/membership.ts";
@@ -20,15 +20,15 @@ import type { ModelNemesis } from "./nemesis.ts";
 export function pickGroup(nemesis: ModelNemesis, member: NodeId): readonly NodeId[] {
   const { random, rules, profile } = nemesis;
   const { members } = rules;
-  if (random.happens(profile.connected)) return members;
-  if (random.happens(sometimes)) return pickQuorum(nemesis, member, members, "commit");
-  if (random.happens(sometimes)) {
+  if (random.chance(profile.connected)) return members;
+  if (random.chance(evenChancePercent)) return pickQuorum(nemesis, member, members, "commit");
+  if (random.chance(evenChancePercent)) {
     // This is a quorum only for a variant that counts the members which have no vote.
     const tooFewVoters = pickQuorum(nemesis, member, members).slice(0, -1);
     return [...tooFewVoters, ...difference(members, votersOf(nemesis.node(member), rules))];
   }
-  if (random.happens(sometimes)) return [member, random.pick(members)];
-  return members.filter((id) => id === member || random.happens(sometimes));
+  if (random.chance(evenChancePercent)) return [member, random.pick(members)];
+  return members.filter((id) => id === member || random.chance(evenChancePercent));
 }
 
 /** Returns `member`, and then just enough of the `allowed` voters for a quorum, or all if they are too few. */
@@ -59,10 +59,10 @@ export function pickQuorum(
  */
 export function pickMember(nemesis: ModelNemesis, leaderPercent: number): NodeId | undefined {
   const { random } = nemesis;
-  if (!random.happens(leaderPercent)) return random.pick(nemesis.rules.members);
+  if (!random.chance(leaderPercent)) return random.pick(nemesis.rules.members);
   const leaders = nemesis.execution.nodes.filter(({ role }) => role === "leader");
   if (leaders.length < 2) return leaders[0]?.id;
-  if (random.happens(sometimes)) return leaders.sort((a, b) => b.term - a.term)[0]!.id;
+  if (random.chance(evenChancePercent)) return leaders.sort((a, b) => b.term - a.term)[0]!.id;
   return random.pick(leaders).id;
 }
 

@@ -9,7 +9,7 @@
 
 import { difference, partition } from "es-toolkit";
 
-import { sometimes } from "#checker/core/random.ts";
+import { evenChancePercent } from "#checker/core/random.ts";
 import { listArbitraryChanges } from "#model/cluster/requests/membership-changes.ts";
 import type { NodeId } from "#model/raft/ids.ts";
 import { lastIndex } from "#model/raft/log.ts";
@@ -53,9 +53,9 @@ function leaveUninformed(nemesis: ModelNemesis, leader: NodeId, laggard: NodeId)
   if (misses === "application") nemesis.apply({ kind: "pauseApply", member: laggard, draw: 0 });
   changeOtherVoters(nemesis, leader, laggard, passes[misses]);
 
-  const transfers = random.happens(sometimes);
+  const transfers = random.chance(evenChancePercent);
   if (transfers) nemesis.apply({ kind: "transfer", member: leader, draw, to: laggard });
-  else if (random.happens(sometimes))
+  else if (random.chance(evenChancePercent))
     elect(nemesis, laggard, pickQuorum(nemesis, laggard, rules.members));
   exchangeWithFaults(nemesis, [leader, ...pickGroup(nemesis, laggard)]);
 }
@@ -131,7 +131,7 @@ function pickDivision(nemesis: ModelNemesis, leader: NodeId) {
   if (changes.length === 0) return null;
 
   const old = membershipOf(node, rules);
-  if (!random.happens(sometimes)) {
+  if (!random.chance(evenChancePercent)) {
     const change = random.pick(changes);
     return { change, informed: applyConfChange(old, change).voters };
   }
@@ -153,12 +153,13 @@ function pickDivision(nemesis: ModelNemesis, leader: NodeId) {
 /** Lets one side of a division commit an entry, under the old leader or a new one. */
 function tryToCommitWithin(nemesis: ModelNemesis, side: readonly NodeId[], leader: NodeId): void {
   const { random, rules } = nemesis;
-  const member = side.includes(leader) && random.happens(sometimes) ? leader : random.pick(side);
-  if (member === leader && random.happens(sometimes)) {
+  const member =
+    side.includes(leader) && random.chance(evenChancePercent) ? leader : random.pick(side);
+  if (member === leader && random.chance(evenChancePercent)) {
     nemesis.act("propose", leader);
   } else {
     // If the pre-votes were always divided too, they would mask a bug in the count of the real votes.
-    const preVoters = random.happens(sometimes) ? side : rules.members;
+    const preVoters = random.chance(evenChancePercent) ? side : rules.members;
     elect(nemesis, member, side, preVoters);
   }
   nemesis.flush((message) => isWithin(side, message));

@@ -16,7 +16,12 @@
  */
 
 import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
-import { Random, rarely, sometimes, usually } from "#checker/core/random.ts";
+import {
+  Random,
+  lowChancePercent,
+  evenChancePercent,
+  highChancePercent,
+} from "#checker/core/random.ts";
 import { ScheduleRunner } from "#checker/model-check/methods/sampling/runner.ts";
 import type { ScheduleState } from "#checker/model-check/methods/sampling/schedule.ts";
 import { drawStart, type SamplingOptions } from "#checker/model-check/methods/sampling/starts.ts";
@@ -77,7 +82,7 @@ export function takeMove(nemesis: ModelNemesis): void {
   const { random, profile, network } = nemesis;
   network.delayPending();
   network.loseExcessMessages(random);
-  nemesis.draw = random.happens(profile.randomTimeouts) ? pickDraw(random) : 0;
+  nemesis.draw = random.chance(profile.randomTimeouts) ? pickDraw(random) : 0;
 
   const move = random.pick(profile.moves);
   if (move === "elect") return electSomeone(nemesis);
@@ -94,15 +99,15 @@ export function takeMove(nemesis: ModelNemesis): void {
 
 /** Returns how often a move should begin at a leader. */
 function getLeaderPercent(move: Move): number {
-  if (move === "tick" || move === "restart" || move === "pauseApply") return rarely;
-  return move === "input" ? sometimes : usually;
+  if (move === "tick" || move === "restart" || move === "pauseApply") return lowChancePercent;
+  return move === "input" ? evenChancePercent : highChancePercent;
 }
 
 /** A pending transfer blocks all other requests until it times out, so this lets most of that time pass. */
 function outwaitTransfer(nemesis: ModelNemesis, member: NodeId): void {
   for (let left = nemesis.rules.electionTick; left > 0; left -= 1) {
     if (nemesis.node(member).leadTransferee === noNode) return;
-    if (nemesis.random.happens(usually)) nemesis.act("tick", member);
+    if (nemesis.random.chance(highChancePercent)) nemesis.act("tick", member);
   }
 }
 
@@ -110,8 +115,8 @@ function outwaitTransfer(nemesis: ModelNemesis, member: NodeId): void {
 function requestAndSpread(nemesis: ModelNemesis, move: RequestMove, member: NodeId): void {
   const { random } = nemesis;
   request(nemesis, move, member);
-  if (random.happens(rarely)) return;
-  if (random.happens(rarely)) deliverLate(nemesis, member);
+  if (random.chance(lowChancePercent)) return;
+  if (random.chance(lowChancePercent)) deliverLate(nemesis, member);
 
   // A follower forwards requests, so the group forms around its leader.
   const { lead } = nemesis.node(member);
@@ -121,8 +126,8 @@ function requestAndSpread(nemesis: ModelNemesis, move: RequestMove, member: Node
 /** The move "deliverLate". It prefers the receiver of a rare message, and then a leader. */
 function deliverOldMessages(nemesis: ModelNemesis): void {
   const { random, network, rules } = nemesis;
-  const rare = random.happens(sometimes) ? network.delayed.findLast(isRare) : undefined;
-  const member = rare?.to ?? pickMember(nemesis, sometimes) ?? random.pick(rules.members);
+  const rare = random.chance(evenChancePercent) ? network.delayed.findLast(isRare) : undefined;
+  const member = rare?.to ?? pickMember(nemesis, evenChancePercent) ?? random.pick(rules.members);
   deliverLate(nemesis, member);
-  if (random.happens(sometimes)) exchangeWithFaults(nemesis, pickGroup(nemesis, member));
+  if (random.chance(evenChancePercent)) exchangeWithFaults(nemesis, pickGroup(nemesis, member));
 }

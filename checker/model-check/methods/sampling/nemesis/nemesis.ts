@@ -10,7 +10,7 @@
  * need not test whether its actions have worked.
  */
 
-import { sometimes, usually, type Random } from "#checker/core/random.ts";
+import { evenChancePercent, highChancePercent, type Random } from "#checker/core/random.ts";
 import type { ScheduleRunner } from "#checker/model-check/methods/sampling/runner.ts";
 import {
   drawRestart,
@@ -113,7 +113,7 @@ export class ModelNemesis {
     const { draw, random } = this;
     const { log, commit, applied = commit } = this.node(member);
     const olderEntries = applied - log.base.last - 1;
-    if (olderEntries <= 0 || random.happens(sometimes))
+    if (olderEntries <= 0 || random.chance(evenChancePercent))
       return this.apply({ kind: "compact", member, draw });
     const index = asLogIndex(log.base.last + 1 + random.drawInteger(olderEntries));
     this.apply({ kind: "compact", member, draw, index });
@@ -151,7 +151,7 @@ export class ModelNemesis {
   losePower(member: NodeId): void {
     const torn = this.node(member).disk?.torn;
     if (torn === undefined) return;
-    const isTorn = torn.length > 0 && this.random.happens(usually);
+    const isTorn = torn.length > 0 && this.random.chance(highChancePercent);
     const writes = isTorn ? 1 + this.random.drawInteger(torn.length) : 0;
     this.apply({ kind: "restart", member, draw: this.draw, writes });
   }

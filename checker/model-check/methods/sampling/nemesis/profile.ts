@@ -6,7 +6,12 @@
  * testing, Groce et al., 2012). The lists below are the values from which it picks.
  */
 
-import { rarely, sometimes, usually, type Random } from "#checker/core/random.ts";
+import {
+  lowChancePercent,
+  evenChancePercent,
+  highChancePercent,
+  type Random,
+} from "#checker/core/random.ts";
 import type { ActionWithoutMove } from "#checker/model-check/methods/sampling/schedule.ts";
 import type { ClusterAction } from "#model/cluster/actions.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
@@ -82,18 +87,18 @@ export function drawModelProfile(setup: ModelSetup, random: Random): ModelProfil
   }
   return {
     moves,
-    staleMessage: random.pick([0, rarely, sometimes]),
-    reorder: random.pick([0, 0, rarely, usually]),
-    duplicate: random.pick([0, 0, rarely]),
-    tick: random.pick([0, 0, 0, rarely]),
-    lateAnswer: random.pick([0, 0, 0, rarely]),
-    interruption: random.pick([0, 0, 0, rarely]),
-    rareMessageDelay: random.pick([0, rarely, sometimes]),
-    incompleteMove: random.pick([rarely, sometimes, usually]),
-    connected: random.pick([0, rarely, usually]),
-    compaction: moves.includes("compact") ? random.pick([0, sometimes]) : 0,
-    powerLoss: moves.includes("stallDisk") ? random.pick([0, rarely]) : 0,
-    randomTimeouts: random.pick([0, 0, usually]),
+    staleMessage: random.pick([0, lowChancePercent, evenChancePercent]),
+    reorder: random.pick([0, 0, lowChancePercent, highChancePercent]),
+    duplicate: random.pick([0, 0, lowChancePercent]),
+    tick: random.pick([0, 0, 0, lowChancePercent]),
+    lateAnswer: random.pick([0, 0, 0, lowChancePercent]),
+    interruption: random.pick([0, 0, 0, lowChancePercent]),
+    rareMessageDelay: random.pick([0, lowChancePercent, evenChancePercent]),
+    incompleteMove: random.pick([lowChancePercent, evenChancePercent, highChancePercent]),
+    connected: random.pick([0, lowChancePercent, highChancePercent]),
+    compaction: moves.includes("compact") ? random.pick([0, evenChancePercent]) : 0,
+    powerLoss: moves.includes("stallDisk") ? random.pick([0, lowChancePercent]) : 0,
+    randomTimeouts: random.pick([0, 0, highChancePercent]),
   };
 }
 

@@ -6,7 +6,7 @@
 
 import { partition } from "es-toolkit";
 
-import { rarely, sometimes, type Random } from "#checker/core/random.ts";
+import { lowChancePercent, evenChancePercent, type Random } from "#checker/core/random.ts";
 import { listArbitraryChanges } from "#model/cluster/requests/membership-changes.ts";
 import { listOwnInputs } from "#model/cluster/requests/own-inputs.ts";
 import type { NodeId } from "#model/raft/ids.ts";
@@ -32,7 +32,7 @@ export function request(nemesis: ModelNemesis, kind: RequestMove, member: NodeId
       return repeatUpTo(rules.electionTick, nemesis, kind, member);
 
     case "propose":
-      return repeatUpTo(random.happens(rarely) ? maxBurst : 1, nemesis, kind, member);
+      return repeatUpTo(random.chance(lowChancePercent) ? maxBurst : 1, nemesis, kind, member);
 
     case "timeout":
       reportSomeSnapshots(nemesis, member);
@@ -60,7 +60,7 @@ export function request(nemesis: ModelNemesis, kind: RequestMove, member: NodeId
       // A member has `disk` only once that has stalled.
       if (node.disk) return nemesis.losePower(member);
       nemesis.act(kind, member);
-      if (random.happens(sometimes))
+      if (random.chance(evenChancePercent))
         nemesis.act(random.pick(["propose", "timeout"] as const), member);
       return;
 
@@ -78,7 +78,7 @@ export function interrupt(nemesis: ModelNemesis, member: NodeId): void {
 /** Picks a single change as often as a step of joint consensus, however many of each there are. */
 export function pickChange(changes: readonly ConfChange[], random: Random): ConfChange {
   const [single, joint] = partition(changes, (change) => "member" in change);
-  const isJoint = joint.length > 0 && (single.length === 0 || random.happens(sometimes));
+  const isJoint = joint.length > 0 && (single.length === 0 || random.chance(evenChancePercent));
   return random.pick<ConfChange>(isJoint ? joint : single);
 }
 
@@ -91,13 +91,13 @@ function repeatUpTo(most: number, nemesis: ModelNemesis, kind: "tick" | "propose
 function reportSomeSnapshots(nemesis: ModelNemesis, member: NodeId): void {
   const { random, draw } = nemesis;
   for (const { id: to, state } of nemesis.node(member).progress) {
-    if (state !== "snapshot" || !random.happens(sometimes)) continue;
+    if (state !== "snapshot" || !random.chance(evenChancePercent)) continue;
     nemesis.apply({
       kind: "reportSnapshot",
       member,
       draw,
       to,
-      hasFailed: random.happens(sometimes),
+      hasFailed: random.chance(evenChancePercent),
     });
   }
 }

@@ -5,8 +5,8 @@ import { expect, test, vi } from "vitest";
 import * as planning from "#checker/model-check/check/plan.ts";
 import type { Result } from "#checker/model-check/check/result.ts";
 import * as running from "#checker/model-check/check/run-plan.ts";
-import { checkRemedies } from "#checker/analysis/incident/mitigations/check-mitigations.ts";
-import type { Remedy } from "#checker/analysis/incident/types.ts";
+import { checkMitigations } from "#checker/analysis/incident/mitigations/check-mitigations.ts";
+import type { Mitigation } from "#checker/analysis/incident/types.ts";
 import { builtInScenarios } from "#model/cluster/scenarios/catalog.ts";
 import { getVariantByName } from "#test/checker/analysis/incident/helpers.ts";
 
@@ -14,7 +14,7 @@ const variant = getVariantByName("etcd-3.4");
 const partition = builtInScenarios.find(({ name }) => name === "partition")!;
 
 async function check(
-  id: Remedy["id"],
+  id: Mitigation["id"],
   { members = 3, outageMs = null as number | null, results = [] as Result[] },
 ) {
   vi.spyOn(planning, "planCheck").mockImplementation((question) => ({
@@ -27,11 +27,11 @@ async function check(
     .spyOn(running, "runCheck")
     .mockImplementation(({ question }) => Promise.resolve({ question, results, besideBase: [] }));
   const remedy = { id, label: "a row", variant, scenario: { ...partition, members } };
-  const [checked] = await checkRemedies([remedy], outageMs, () => Promise.resolve([]));
+  const [checked] = await checkMitigations([remedy], outageMs, () => Promise.resolve([]));
   return { checked, question: run.mock.lastCall![0].question };
 }
 
-test.for<[Remedy["id"], object, string, isDrawn: boolean, effort: number | undefined]>([
+test.for<[Mitigation["id"], object, string, isDrawn: boolean, effort: number | undefined]>([
   ["none", {}, "ElectionRounds safety RecoveryTime", true, 0.25],
   ["none", { outageMs: 0 }, "ElectionRounds safety RecoveryTime", true, 0.25],
   ["timers", { outageMs: 1500 }, "RecoveryTime", false, 0.25],

@@ -6,7 +6,7 @@ import { expect } from "vitest";
 
 import { Limits } from "#checker/core/explore/limits.ts";
 import { explainIncident } from "#checker/analysis/incident/incident.ts";
-import { listRemedies } from "#checker/analysis/incident/mitigations/list-mitigations.ts";
+import { listMitigations } from "#checker/analysis/incident/mitigations/list-mitigations.ts";
 import { findSituation } from "#test/checker/analysis/incident/helpers.ts";
 import { extendedTest, slowTest } from "#test/support/suite.ts";
 import { toScenarioFile } from "#traces/format/scenario-file.ts";
@@ -22,7 +22,7 @@ async function listFor(sources: readonly LogSource[]) {
     {},
     new Limits(),
   );
-  return { report, remedies: listRemedies(analysis, match!) };
+  return { report, remedies: listMitigations(analysis, match!) };
 }
 
 slowTest("the remedies start before the step that deposes the leader", async () => {

@@ -7,10 +7,10 @@ import { analyzeLogs } from "#checker/analysis/incident/explain/analysis.ts";
 import type { Match } from "#checker/analysis/incident/explain/match.ts";
 import { listModels } from "#checker/analysis/incident/explain/models.ts";
 import type { Settings } from "#checker/analysis/incident/explain/settings.ts";
-import type { CheckedRemedy } from "#checker/analysis/incident/types.ts";
-import { listRemedies } from "#checker/analysis/incident/mitigations/list-mitigations.ts";
+import type { CheckedMitigation } from "#checker/analysis/incident/types.ts";
+import { listMitigations } from "#checker/analysis/incident/mitigations/list-mitigations.ts";
 import { listEpisodeLines } from "#checker/analysis/incident/reproduction/episodes.ts";
-import { describeRemedies } from "#checker/analysis/incident/wording/mitigations.ts";
+import { describeMitigations } from "#checker/analysis/incident/wording/mitigations.ts";
 import { noNode } from "#model/raft/ids.ts";
 import { getVariantByName, listEpisodes } from "#test/checker/analysis/incident/helpers.ts";
 import {
@@ -68,7 +68,7 @@ test.for<[string, Step[], Partial<Settings>, string]>([
   ],
 ])("rows: %s", async ([, steps, settings, expected]) => {
   const { analysis, match } = await assumeMatch(steps, settings);
-  const ids = listRemedies(analysis, match).map(({ id }) => id);
+  const ids = listMitigations(analysis, match).map(({ id }) => id);
   expect(ids.join(" ")).toBe(expected);
 });
 
@@ -76,7 +76,7 @@ test("each row changes only what it names", async () => {
   const { analysis, match } = await assumeMatch(rejoin, { ...slowTimers, version: "3.3.15" });
   const { members } = match.episode;
   const unlogged = ["d", "e"].map((name) => ({ ...members[1]!, name, id: name, lines: null }));
-  const remedies = listRemedies(analysis, {
+  const remedies = listMitigations(analysis, {
     ...match,
     episode: { members: [...members, ...unlogged] },
   });
@@ -98,7 +98,7 @@ test("a guessed release is labeled as assumed", async () => {
     version: "3.3",
     isVersionStated: false,
   });
-  expect(listRemedies(analysis, match).map(({ label }) => label)).toEqual([
+  expect(listMitigations(analysis, match).map(({ label }) => label)).toEqual([
     "etcd 3.3 (assumed), unchanged",
     "etcd 3.3 with default timers",
     "etcd 3.4 without PreVote",
@@ -121,15 +121,15 @@ test.for<[string, object]>([
   ["a first line outside the trace", { first: { source: { line: { location: {} } } } }],
 ])("a lost leader has no rows with %s", async ([, fields]) => {
   const { analysis, match } = await matchReplacement();
-  expect(listRemedies({ ...analysis, outage: { ...analysis.outage!, ...fields } }, match)).toEqual(
-    [],
-  );
+  expect(
+    listMitigations({ ...analysis, outage: { ...analysis.outage!, ...fields } }, match),
+  ).toEqual([]);
 });
 
 test("logs with a reset have no rows", async () => {
   const { analysis, match } = await matchRejoin();
   const logs = { history: { reset: {} } } as typeof analysis.logs;
-  expect(listRemedies({ ...analysis, logs }, match)).toEqual([]);
+  expect(listMitigations({ ...analysis, logs }, match)).toEqual([]);
 });
 
 test.for<[string, object, string]>([
@@ -141,13 +141,13 @@ test.for<[string, object, string]>([
   ],
 ])("rows if %s", async ([, fields, expected]) => {
   const { analysis, match } = await matchRejoin();
-  const remedies = listRemedies(analysis, { ...match, model: { ...match.model, ...fields } });
+  const remedies = listMitigations(analysis, { ...match, model: { ...match.model, ...fields } });
   expect(remedies.map(({ id }) => id).join(" ")).toBe(expected);
 });
 
 test("a rejoin starts after the campaign, with the leader still in office", async () => {
   const { analysis, match } = await matchRejoin();
-  expect(listRemedies(analysis, match)[0]!.scenario.cluster).toMatchObject([
+  expect(listMitigations(analysis, match)[0]!.scenario.cluster).toMatchObject([
     { role: "leader", term: 2 },
     { name: "b" },
     { name: "c", term: 3 },
@@ -156,7 +156,7 @@ test("a rejoin starts after the campaign, with the leader still in office", asyn
 
 test("a silent leader is down from the start", async () => {
   const { analysis, match } = await matchReplacement();
-  const { scenario } = listRemedies(analysis, match)[0]!;
+  const { scenario } = listMitigations(analysis, match)[0]!;
   expect(scenario.cluster!.filter(({ condition }) => condition === "down")).toMatchObject([
     { name: "a", role: "follower", lead: noNode },
   ]);
@@ -164,9 +164,15 @@ test("a silent leader is down from the start", async () => {
 
 const cluster = { fixes: [], hasPreVote: true };
 
-function createChecked(fields: object): CheckedRemedy {
+function createChecked(fields: object): CheckedMitigation {
   const results = { stableLeader: { verdict: "holds" }, safety: [] };
-  return { id: "none", label: "", variant: {}, ...results, ...fields } as unknown as CheckedRemedy;
+  return {
+    id: "none",
+    label: "",
+    variant: {},
+    ...results,
+    ...fields,
+  } as unknown as CheckedMitigation;
 }
 
 test.for<[string, string, object, string]>([
@@ -176,7 +182,7 @@ test.for<[string, string, object, string]>([
   ["an unfinished count", "unknown", { value: 2, bound: "exact" }, "recovers"],
 ])("worst case: %s", ([, verdict, worstCase, expected]) => {
   const remedy = createChecked({ rounds: { verdict, worstCase } });
-  expect(describeRemedies([remedy], cluster).rows[0]!.worstCase).toBe(expected);
+  expect(describeMitigations([remedy], cluster).rows[0]!.worstCase).toBe(expected);
 });
 
 test.for<[string, number, object, string[]]>([
@@ -191,7 +197,7 @@ test.for<[string, number, object, string[]]>([
   const remedies = Object.entries({ none: 1000, timers: meanMs }).map(([id, value]) =>
     createChecked({ id, recovery: { meanMs: { value }, p99Ms: null, atLeast: [] } }),
   );
-  const table = describeRemedies(remedies, { ...cluster, ...fields });
+  const table = describeMitigations(remedies, { ...cluster, ...fields });
   expect((["warning", "fix"] as const).filter((key) => table[key] !== null)).toEqual(expected);
 });
 
@@ -201,7 +207,7 @@ test.for<[[number, number][], string]>([
 ])("a row whose runs end as %j says %s", ([distribution, mean]) => {
   const unrecovered = { value: 0.25, low: 0.25, high: 0.25 };
   const recovery = { meanMs: null, p99Ms: null, atLeast: [], distribution, unrecovered };
-  const { rows } = describeRemedies([createChecked({ recovery })], cluster);
+  const { rows } = describeMitigations([createChecked({ recovery })], cluster);
   expect(rows).toMatchObject([{ mean, p99: null }]);
 });
 
@@ -234,7 +240,7 @@ test("a table has each row's figures, and the extent and chance of the first", (
     { id: "prevention", rounds: { verdict: "holds", worstCase: { value: 0 } } },
   ];
   const outage = { ...cluster, outageLength: "13 s" };
-  expect(describeRemedies(remedies.map(createChecked), outage)).toMatchObject({
+  expect(describeMitigations(remedies.map(createChecked), outage)).toMatchObject({
     rows: [
       {
         id: "none",
@@ -275,11 +281,11 @@ test.for([
   const chance = { value, low: value, high: value + 0.001 };
   const recovery = { meanMs: { value: 1500 }, p99Ms: { value: 4000 }, atLeast: [{ ms, chance }] };
   const outage = { ...cluster, outageLength: `${ms / 1000} s` };
-  expect(describeRemedies([createChecked({ recovery })], outage).chance).toBe(text);
+  expect(describeMitigations([createChecked({ recovery })], outage).chance).toBe(text);
 });
 
 test("a table without a simulation mentions none", () => {
-  expect(describeRemedies([createChecked({})], cluster)).toMatchObject({
+  expect(describeMitigations([createChecked({})], cluster)).toMatchObject({
     chance: null,
     assumed: [],
   });
@@ -287,7 +293,7 @@ test("a table without a simulation mentions none", () => {
 
 test("a simulation of only the default timers is mentioned, but gives no advice", () => {
   const recovery = { meanMs: { value: 1 }, p99Ms: null, latencyMs: 0 };
-  const { fix, assumed } = describeRemedies(
+  const { fix, assumed } = describeMitigations(
     [{}, { id: "timers", recovery }].map(createChecked),
     cluster,
   );
@@ -304,7 +310,7 @@ test.for<[string, object, string]>([
     stableLeader,
     safety: [{ verdict: "unknown", reason: "no memory" }],
   });
-  expect(describeRemedies([remedy], cluster).checked.slice(1)).toEqual([
+  expect(describeMitigations([remedy], cluster).checked.slice(1)).toEqual([
     "Safety is unknown.",
     `Some results are unknown: ${expected}.`,
   ]);

@@ -8,11 +8,11 @@ import { createLocalExecutor } from "#checker/model-check/check/executors/this-t
 import { formatExplanation } from "#checker/cli/output/incident-output.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import {
-  compareRemedies,
+  compareMitigations,
   explainIncident,
   judgeIncident,
 } from "#checker/analysis/incident/incident.ts";
-import { listRemedies } from "#checker/analysis/incident/mitigations/list-mitigations.ts";
+import { listMitigations } from "#checker/analysis/incident/mitigations/list-mitigations.ts";
 import { renderReportFiles } from "#checker/analysis/incident/report/files.tsx";
 import { listCauses } from "#checker/analysis/incident/wording/explanation.ts";
 import {
@@ -76,7 +76,7 @@ async function expectRemediesAfterSplit(situation: string): Promise<void> {
   const history = await readLogs(findSituation(situation));
   const { analysis, match } = await explainIncident(history, {}, new Limits());
   assertTraceMatchesLogs(match!.trace, history);
-  expect(listRemedies(analysis, match!).map(({ id }) => id)).toContain("prevote");
+  expect(listMitigations(analysis, match!).map(({ id }) => id)).toContain("prevote");
 }
 
 slowTest("two members that are cut off together under writes get a trace, and remedies", () =>
@@ -139,7 +139,7 @@ test("an outage whose elections were not searched is not said to have none", asy
 extendedTest("shorter timers are not advised if a hanging disk may be the cause", async () => {
   const history = await readLogs(findSituation("long-timers-hung-disk"));
   const incident = await explainIncident(history, {}, new Limits());
-  const { remedies } = (await compareRemedies(incident, createLocalExecutor())).report;
+  const { remedies } = (await compareMitigations(incident, createLocalExecutor())).report;
   expect(remedies!.rows.map(({ id }) => id)).toContain("timers");
   expect(remedies!.fix).toBeNull();
 });

@@ -13,9 +13,9 @@ import { compact, memoize } from "es-toolkit";
 import { expect } from "vitest";
 
 import { analyzeLogs } from "#checker/analysis/incident/explain/analysis.ts";
-import type { CheckedRemedy } from "#checker/analysis/incident/types.ts";
+import type { CheckedMitigation } from "#checker/analysis/incident/types.ts";
 import { composeAdvice, hasPreVoteEverywhere } from "#checker/analysis/incident/wording/fix.ts";
-import { describeRemedies } from "#checker/analysis/incident/wording/mitigations.ts";
+import { describeMitigations } from "#checker/analysis/incident/wording/mitigations.ts";
 import { findSituation } from "#test/checker/analysis/incident/helpers.ts";
 import { slowTest } from "#test/support/suite.ts";
 import { readLogs } from "#checker/analysis/logs/parse/read-logs.ts";
@@ -38,13 +38,13 @@ const rollouts = lines.map((line) => {
 const remedies = Object.entries({ none: 10_000, timers: 1500 }).map(([id, value]) => {
   const recovery = { meanMs: { value }, p99Ms: null, atLeast: [] };
   return { id, label: id, variant: {}, stableLeader: {}, safety: [], recovery };
-}) as unknown as CheckedRemedy[];
+}) as unknown as CheckedMitigation[];
 
 const advise = memoize(async (situation: string) => {
   const analysis = analyzeLogs(await readLogs(findSituation(situation)));
   const { fixes, steps } = composeAdvice(analysis);
   const hasPreVote = hasPreVoteEverywhere(analysis.logs);
-  const table = describeRemedies(remedies, { fixes, hasPreVote });
+  const table = describeMitigations(remedies, { fixes, hasPreVote });
   return compact([...fixes, ...steps, table.fix, ...table.steps]).join(" ");
 });
 

@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 import type { Verdict } from "#checker/verdict/result.ts";
 import type { Result } from "#checker/model-check/check/result.ts";
 import { judgeIncident } from "#checker/analysis/incident/incident.ts";
-import { describeRemedies } from "#checker/analysis/incident/wording/mitigations.ts";
+import { describeMitigations } from "#checker/analysis/incident/wording/mitigations.ts";
 import { builtInScenarios } from "#model/cluster/scenarios/catalog.ts";
 import { explainLogs, getVariantByName } from "#test/checker/analysis/incident/helpers.ts";
 import { bootstrap, writeLogs } from "#test/checker/analysis/incident/script.ts";
@@ -33,7 +33,7 @@ test.for<[Verdict, Verdict[], RegExp, string]>([
     slowest: undefined,
     recovery: undefined,
   } as const;
-  const remedies = describeRemedies([remedy], { fixes: [], hasPreVote: false });
+  const remedies = describeMitigations([remedy], { fixes: [], hasPreVote: false });
   expect(remedies.checked.join(" ")).toMatch(text);
   expect(judgeIncident({ ...report, remedies })).toBe(answer);
 });

@@ -10,7 +10,7 @@ import { createLocalExecutor } from "#checker/model-check/check/executors/this-t
 import { ThreadPool } from "#checker/model-check/check/executors/threads.ts";
 import { buildReport } from "#checker/model-check/check/report/json.ts";
 import type { Executor } from "#checker/model-check/check/task.ts";
-import { decideAnswer } from "#checker/model-check/check/primary-failure.ts";
+import { decideOverallVerdict } from "#checker/model-check/check/primary-failure.ts";
 import { planFor, scaleSamples } from "#test/support/plan.ts";
 import { ifExtended, slowTest } from "#test/support/suite.ts";
 
@@ -36,7 +36,8 @@ slowTest.for([
 slowTest("a thread that dies while it is idle is replaced, and fails no task", async (context) => {
   const pool = new ThreadPool({ threads: 1 });
   context.onTestFinished(() => pool.close());
-  const check = async () => decideAnswer(await runCheck(planFor("etcd-3.6", small), pool.execute));
+  const check = async () =>
+    decideOverallVerdict(await runCheck(planFor("etcd-3.6", small), pool.execute));
   const [[worker]] = await Promise.all([once(process, "worker") as Promise<[Worker]>, check()]);
 
   // The thread cannot handle this request, so it dies of an uncaught error.

@@ -2,9 +2,9 @@
 
 import { expect, test } from "vitest";
 
-import type { QuestionOptions } from "#checker/model-check/check/check-options.ts";
+import type { CheckRequestOptions } from "#checker/model-check/check/check-options.ts";
 import {
-  stateAnswer,
+  formatHeadline,
   stateComparison,
   stateHeadline,
 } from "#checker/model-check/check/report/headline.ts";
@@ -29,7 +29,7 @@ import {
   undecided,
 } from "./rows.ts";
 
-test.for<[string, Result[], QuestionOptions?]>([
+test.for<[string, Result[], CheckRequestOptions?]>([
   ["mine: no violation found.", [safe, sampled]],
   ["mine with members=5: no violation found.", [safe, sampled], { members: 5 }],
   ["mine: no violation found in a quick check.", [safe, sampled], { quick: true }],
@@ -125,7 +125,7 @@ test.for<[string, Result[], QuestionOptions?]>([
     { members: 5 },
   ],
 ])("%s", ([expected, results, options]) => {
-  expect(stateAnswer(buildRow(mine, results, options))).toBe(expected);
+  expect(formatHeadline(buildRow(mine, results, options))).toBe(expected);
 });
 
 test.for<[string, ...Result[][]]>([
@@ -179,7 +179,9 @@ test("a scenario that lists its own properties clears only those", () => {
       properties: ["ElectionSafety"],
     },
   });
-  expect(stateAnswer(row)).toBe("mine: no violation of ElectionSafety found in the scenario own.");
+  expect(formatHeadline(row)).toBe(
+    "mine: no violation of ElectionSafety found in the scenario own.",
+  );
 });
 
 test("a comparison says if its scenario lists its own properties", () => {

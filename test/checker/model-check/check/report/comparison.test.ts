@@ -10,7 +10,7 @@ import { describeFigures } from "#checker/model-check/check/report/comparison.ts
 import { saveDirectory } from "#checker/model-check/check/report/files.ts";
 import { listDetails } from "#checker/model-check/check/report/remarks.ts";
 import { listSearchLines } from "#checker/model-check/check/report/search-lines.ts";
-import { formatCheckScreen } from "#checker/cli/output/check-output.ts";
+import { formatCheckOutput } from "#checker/cli/output/check-output.ts";
 import type { Difference } from "#checker/model-check/methods/comparison/figures.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { OutputFolder } from "#traces/save/output-folder.ts";
@@ -93,7 +93,7 @@ test("a comparison alone has a finding, and no verdict", () => {
 
 test("several comparisons alone have their figures, and no verdicts", () => {
   const row = buildRow(mine, [compared([loss])], { properties: ["BaseComparison"] });
-  const screen = formatCheckScreen(compare(row, row), { elapsedMs: 0 });
+  const screen = formatCheckOutput(compare(row, row), { elapsedMs: 0 });
   expect(screen).toContain("mine is worse than etcd-3.4 in some cases: if case of write,");
   expect(screen).not.toContain("PASS");
 });

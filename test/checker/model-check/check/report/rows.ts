@@ -3,8 +3,8 @@
 import type { Decision } from "#checker/verdict/decide-verdict.ts";
 import type { Verdict } from "#checker/verdict/result.ts";
 import type { Bounds } from "#checker/model-check/check/bounds.ts";
-import type { QuestionOptions } from "#checker/model-check/check/check-options.ts";
-import { createQuestion } from "#checker/model-check/check/check-request.ts";
+import type { CheckRequestOptions } from "#checker/model-check/check/check-options.ts";
+import { createCheckRequest } from "#checker/model-check/check/check-request.ts";
 import type { Result, Row } from "#checker/model-check/check/result.ts";
 import type { RecoveryTimeEstimate } from "#checker/core/findings/recovery-estimate.ts";
 import { resolveVariant } from "#checker/model-check/options/setup.ts";
@@ -29,10 +29,10 @@ export const mine: RaftVariant = {
 export function buildRow(
   variant: string | RaftVariant,
   results: readonly Result[],
-  options: QuestionOptions = {},
+  options: CheckRequestOptions = {},
 ): Row {
   const resolved = typeof variant === "string" ? resolveVariant(variant) : variant;
-  return { question: createQuestion(resolved, options), results, besideBase: [] };
+  return { question: createCheckRequest(resolved, options), results, besideBase: [] };
 }
 
 export const compare = (...rows: readonly Row[]): Row[] =>

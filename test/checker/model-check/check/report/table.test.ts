@@ -5,12 +5,12 @@ import { expect, test } from "vitest";
 import {
   countStates,
   describeScenarioBounds,
-  explainStar,
+  explainAssumptionMarker,
   introduceDefaultScenario,
   listDetails,
   listNotes,
   nameUnit,
-  recommendPlainCheck,
+  recommendDefaultCheck,
 } from "#checker/model-check/check/report/remarks.ts";
 import { describeCell, selectWeakest, tabulate } from "#checker/model-check/check/report/table.ts";
 import type { Result } from "#checker/model-check/check/result.ts";
@@ -135,7 +135,7 @@ test("a cell and its footnote have each assumption once", () => {
   expect(tabulate([buildRow(mine, results)]).rows).toMatchObject([
     { cells: [{ assumes: ["A", "B"] }] },
   ]);
-  expect(explainStar(results)).toBe(
+  expect(explainAssumptionMarker(results)).toBe(
     "* Assumes that A. Also assumes that B. That was tested on samples, which can miss a rare value.",
   );
 });
@@ -317,11 +317,11 @@ test("a comparison has a row's problems, then its known bug, then its notes", ()
 
 test("a plain check is recommended once for each change, and never for a release", () => {
   const rows = [mine, mine, { ...mine, name: "yours" }].map((variant) => buildRow(variant, []));
-  expect(recommendPlainCheck(rows)).toBe(
+  expect(recommendDefaultCheck(rows)).toBe(
     'This was one scenario. For the whole suite, run "quorate check" on the file of mine or yours, without options.',
   );
   for (const builtIn of ["etcd-3.4", "mutant:vote-not-kept-over-restart"])
-    expect(recommendPlainCheck([buildRow(builtIn, [])])).toBeNull();
+    expect(recommendDefaultCheck([buildRow(builtIn, [])])).toBeNull();
 });
 
 test.for<[string, number, Result[]]>([

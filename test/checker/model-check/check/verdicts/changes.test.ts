@@ -3,7 +3,7 @@
 import { range, uniq } from "es-toolkit";
 import { expect, vi } from "vitest";
 
-import type { QuestionOptions } from "#checker/model-check/check/check-options.ts";
+import type { CheckRequestOptions } from "#checker/model-check/check/check-options.ts";
 import { buildModel } from "#checker/model-check/options/setup.ts";
 import { listSearchLines } from "#checker/model-check/check/report/search-lines.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
@@ -27,7 +27,7 @@ import { extendedTest, ifExtended, slowTest } from "#test/support/suite.ts";
 
 const [stable, reads] = ["EventuallyStableLeader", "LinearizableReads"];
 
-const search = (variant: AnyVariant, options: QuestionOptions, ...names: string[]) =>
+const search = (variant: AnyVariant, options: CheckRequestOptions, ...names: string[]) =>
   runPlan(selectTasks(planFor(variant, options), ...names));
 
 /** Returns a module that passes other rules to the built-in step. */

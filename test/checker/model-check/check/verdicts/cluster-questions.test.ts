@@ -5,11 +5,11 @@ import { expect, test } from "vitest";
 
 import { formatBounds } from "#checker/model-check/check/bounds.ts";
 import { listBounds } from "#checker/model-check/check/list-bounds.ts";
-import type { QuestionOptions } from "#checker/model-check/check/check-options.ts";
-import { createQuestion } from "#checker/model-check/check/check-request.ts";
+import type { CheckRequestOptions } from "#checker/model-check/check/check-options.ts";
+import { createCheckRequest } from "#checker/model-check/check/check-request.ts";
 import { renderResultPage } from "#checker/model-check/check/report/page.tsx";
 import type { Row } from "#checker/model-check/check/result.ts";
-import { formatCheckScreen } from "#checker/cli/output/check-output.ts";
+import { formatCheckOutput } from "#checker/cli/output/check-output.ts";
 import { describeReason } from "#checker/core/findings/reasons.ts";
 import { findMisusedName } from "#checker/library/replay/trace-names.ts";
 import { verifyTrace } from "#checker/library/replay/verify.ts";
@@ -34,8 +34,8 @@ import { formatTraceTitle } from "#traces/render/from-trace.ts";
 
 const stable = "EventuallyStableLeader";
 const stallFile = { format: "quorate-scenario", version: 2, extends: "leader-stalls" } as const;
-const ask = (variant: string, options: QuestionOptions) => runPlan(planFor(variant, options));
-const show = (...rows: Row[]) => formatCheckScreen(rows, { elapsedMs: 1 }).replaceAll(/\s+/g, " ");
+const ask = (variant: string, options: CheckRequestOptions) => runPlan(planFor(variant, options));
+const show = (...rows: Row[]) => formatCheckOutput(rows, { elapsedMs: 1 }).replaceAll(/\s+/g, " ");
 
 // The two scenarios
 
@@ -84,7 +84,7 @@ extendedTest.for([11, 13, 15, 18, 21])(
   },
 );
 
-slowTest.for<[string, QuestionOptions]>([
+slowTest.for<[string, CheckRequestOptions]>([
   ["in a file that extends the scenario", { scenario: { ...stallFile, pauseTicks: "900ms" } }],
   ["by resigning", { broken: ["mn-0->sn-2", "mn-1->sn-2"], partitions: 0 }],
   ["without a successor", { set: ["mn-0.condition=down", "mn-1.condition=down"] }],
@@ -97,11 +97,11 @@ test("a file on an older base still does not inherit its properties", () => {
   expect(resolveScenario({ ...stallFile, extends: "bootstrap" }).properties).toBeUndefined();
 });
 
-test.for<QuestionOptions>([
+test.for<CheckRequestOptions>([
   { scenario: "leader-stalls", set: ["partitions=0"] },
   { scenario: { ...stallFile, budgets: { partitions: 0 }, broken: ["mn-0--mn-1"] } },
 ])("without a budget, %j drops its inherited stall, but rejects a given one", (given) => {
-  const { options, changes } = createQuestion(resolveVariant("etcd-3.6"), given);
+  const { options, changes } = createCheckRequest(resolveVariant("etcd-3.6"), given);
   expect(resolveModelOptions("etcd-3.6", options).scenario).not.toHaveProperty("pauseTicks");
   expect(changes.join()).not.toContain("stall");
   expect(() => planFor("etcd-3.6", { ...given, pauseTicks: 5 })).toThrow(/has no effect/);
@@ -157,7 +157,7 @@ test("a built-in replacement is printed with the changes that a file would have"
 
 // Durations
 
-test.for<[QuestionOptions, number, string]>([
+test.for<[CheckRequestOptions, number, string]>([
   [{ delay: "150ms" }, 2, "delay=150ms (rounded up to 2 ticks of 100ms)"],
   [{ delay: "1.1s" }, 11, "delay=1.1s (11 ticks)"],
   [{ delay: "0ms" }, 0, "delay=0ms (0 ticks)"],
@@ -171,7 +171,7 @@ test.for<[QuestionOptions, number, string]>([
     "a stall of 15 ticks (0.75 s)",
   ],
 ])("%j becomes %i ticks, and says so", ([given, ticks, text]) => {
-  const { options, changes } = createQuestion(resolveVariant("etcd-3.6"), {
+  const { options, changes } = createCheckRequest(resolveVariant("etcd-3.6"), {
     scenario: "leader-stalls",
     ...given,
   });
@@ -252,7 +252,7 @@ const jointChange: ScenarioFile = {
 };
 const flexible = "checker/examples/variants/flexible-quorums.variant.ts";
 
-slowTest.for<[string, QuestionOptions, string]>([
+slowTest.for<[string, CheckRequestOptions, string]>([
   ["etcd-3.6", { members: 2 }, "only 1 of 2 voters is running, so no leader can be elected"],
   ["etcd-3.4", { set: down("mn-0") }, "only 1 of 3 voters is running, so no leader can be elected"],
   ["etcd-3.6", { set: down("mn-0", "mn-1") }, "no voter is running"],
@@ -292,7 +292,7 @@ slowTest.for<[string, QuestionOptions, string]>([
   );
 });
 
-slowTest.for<[string, QuestionOptions]>([
+slowTest.for<[string, CheckRequestOptions]>([
   ["etcd-3.4", { scenario: "rejoin", electionTick: 3 }],
   ["etcd-3.6", { scenario: "checker/examples/only-one-reaches-all.json" }],
 ])("%s with %j has a quorum, and livelocks whatever its timeout", async ([variant, options]) => {

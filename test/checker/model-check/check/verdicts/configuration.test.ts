@@ -6,7 +6,7 @@
 import { expect, test } from "vitest";
 
 import type { ModelConfig, ScenarioFile } from "#checker/api.ts";
-import type { QuestionOptions } from "#checker/model-check/check/check-options.ts";
+import type { CheckRequestOptions } from "#checker/model-check/check/check-options.ts";
 import { formatBounds } from "#checker/model-check/check/bounds.ts";
 import { checkModel } from "#checker/core/check-model.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
@@ -35,7 +35,7 @@ const scenarioFile = (fields: Partial<ScenarioFile>): ScenarioFile => ({
 
 async function verdicts(
   config: Partial<ModelConfig>,
-  ...properties: NonNullable<QuestionOptions["properties"]>
+  ...properties: NonNullable<CheckRequestOptions["properties"]>
 ): Promise<string> {
   const { results } = await check(
     { variant: "etcd-3.5", scenario: "rejoin", electionTick: 3, ...config },
@@ -67,13 +67,13 @@ test("the API rejects unknown keys and invalid values", async () => {
     [{ variant }, { maxStates: NaN }, /max-?states/i],
   ];
   for (const [config, options, expected] of cases) {
-    await expect(check(config as ModelConfig, options as QuestionOptions)).rejects.toThrow(
+    await expect(check(config as ModelConfig, options as CheckRequestOptions)).rejects.toThrow(
       matchUsageError(expected),
     );
   }
 });
 
-test.for<[QuestionOptions, RegExp]>([
+test.for<[CheckRequestOptions, RegExp]>([
   [{ restarts: 1 }, /restarts has no effect/],
   [{ heals: 1 }, /heals has no effect/],
   [{ pauseTicks: 2 }, /pauseTicks has no effect/],

@@ -33,6 +33,8 @@ const fileDefaults: Omit<
 > = {
   ...{ format: none, version: none, name: none, description: none, cluster: none, term: none },
   ...{ properties: none, pauseTicks: none, unlimitedFaults: none, appliesLate: none },
+  ...{ zones: none, roundTrips: none, leader: none, timeline: none },
+  ...{ duration: none, writesPerSecond: none },
   extends: () => "rejoin",
   members: (file) => listNames(file).length,
   electionTick: () => 5,

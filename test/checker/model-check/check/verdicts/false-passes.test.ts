@@ -5,8 +5,8 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 
 import type { VariantFile } from "#checker/api.ts";
-import type { QuestionOptions } from "#checker/model-check/check/check-options.ts";
-import { stateAnswer } from "#checker/model-check/check/report/headline.ts";
+import type { CheckRequestOptions } from "#checker/model-check/check/check-options.ts";
+import { formatHeadline } from "#checker/model-check/check/report/headline.ts";
 import { buildAskedSetup } from "#checker/model-check/check/suite/searches.ts";
 import type { Task } from "#checker/model-check/check/task.ts";
 import { replay, parseTrace } from "#checker/library/traces.ts";
@@ -27,7 +27,7 @@ const paperRaft = join(repositoryRoot, "checker/examples/paper-raft.mjs");
 const runSearch = (
   variant: AnyVariant,
   search: string,
-  options: QuestionOptions = { quick: true },
+  options: CheckRequestOptions = { quick: true },
 ) => runPlan({ ...selectTasks(planFor(variant, options), search), assessesCoverage: false });
 
 const listIds = (tasks: readonly Task[]) => tasks.map(({ search }) => search.id);
@@ -163,7 +163,7 @@ extendedTest("such a port gets a short lag for a property that the user names", 
   );
 });
 
-test.for<QuestionOptions>([{ scenario: "rejoin" }, { maxStates: 100 }])(
+test.for<CheckRequestOptions>([{ scenario: "rejoin" }, { maxStates: 100 }])(
   "with %j, no short lag stands in for the long one",
   (options) => {
     const { tasks } = planFor(defineModule(), { properties: ["StepDowns"], ...options });
@@ -299,7 +299,7 @@ slowTest.for([
     source,
   );
   const row = await runPlan(planFor(module, { ...small, properties: ["ElectionSafety"] }));
-  expect(`${row.verdict} ${stateAnswer(row)}`).toMatch(expected);
+  expect(`${row.verdict} ${formatHeadline(row)}`).toMatch(expected);
 });
 
 // Forwarded writes in a rollout
@@ -325,7 +325,7 @@ slowTest.for([
 
 slowTest("a flag that only init sets is missing after a rollout", async () => {
   const row = await runSearch(loadRollout("gated-prevote", "etcd-3.4"), "left-behind");
-  expect(stateAnswer(row)).toBe(
+  expect(formatHeadline(row)).toBe(
     "After the rollout from etcd-3.4, gated-prevote can livelock in a rejoin with own.hasPreVote = false, which no upgrade changes: no leader becomes stable.",
   );
   expect(replay(parseTrace(JSON.stringify(row.culprit!.trace))).ok).toBe(true);
@@ -348,7 +348,7 @@ const declare = (rules: string, source = paperRaft) =>
     source,
   );
 
-slowTest.for<QuestionOptions>([{ quick: true }, { scenario: "rejoin" }])(
+slowTest.for<CheckRequestOptions>([{ quick: true }, { scenario: "rejoin" }])(
   "with %j, a rule that a port's own code bypasses is refused",
   (options) => {
     const port = declare('{ timerReset: "etcd" }');

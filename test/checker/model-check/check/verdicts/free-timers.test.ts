@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 
 import { listBounds } from "#checker/model-check/check/list-bounds.ts";
-import type { QuestionOptions } from "#checker/model-check/check/check-options.ts";
+import type { CheckRequestOptions } from "#checker/model-check/check/check-options.ts";
 import type { MemberView } from "#checker/core/properties/user-code/views.ts";
 import { check } from "#test/support/api.ts";
 import { planFor } from "#test/support/plan.ts";
@@ -13,7 +13,7 @@ const oneRead = { reads: 1, readRetries: 0, properties: ["LinearizableReads"] };
 const restart = { ...oneRead, crashes: 1, restarts: 1 };
 const anyDelay = { delay: "async", properties: ["NoPanic"] } as const;
 
-slowTest.for<[string, string, QuestionOptions, boolean]>([
+slowTest.for<[string, string, CheckRequestOptions, boolean]>([
   ["etcd-3.6", "reads", oneRead, false],
   ["etcd-3.6", "reads", restart, true],
   ["etcd-3.6", "rejoin", anyDelay, true],
@@ -40,7 +40,7 @@ slowTest.for<[string, string, QuestionOptions, boolean]>([
   },
 );
 
-function checkNoLeader(isBad: (leader: MemberView) => boolean, options: QuestionOptions = {}) {
+function checkNoLeader(isBad: (leader: MemberView) => boolean, options: CheckRequestOptions = {}) {
   const property = {
     name: "Mine",
     description: "No leader is bad.",

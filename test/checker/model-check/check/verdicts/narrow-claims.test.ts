@@ -8,12 +8,12 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 
 import { createCluster, type ScenarioFile, type UserProperty } from "#checker/api.ts";
-import type { QuestionOptions } from "#checker/model-check/check/check-options.ts";
-import { createQuestion } from "#checker/model-check/check/check-request.ts";
+import type { CheckRequestOptions } from "#checker/model-check/check/check-options.ts";
+import { createCheckRequest } from "#checker/model-check/check/check-request.ts";
 import { describeChangedRecords } from "#checker/model-check/check/report/changed-records.ts";
 import { saveDirectory } from "#checker/model-check/check/report/files.ts";
 import type { Row } from "#checker/model-check/check/result.ts";
-import { formatCheckScreen } from "#checker/cli/output/check-output.ts";
+import { formatCheckOutput } from "#checker/cli/output/check-output.ts";
 import { buildModel, resolveVariant } from "#checker/model-check/options/setup.ts";
 import { createUnreducedCluster } from "#model/cluster/cluster.ts";
 import { listScenarioMembers } from "#model/cluster/scenarios/scenarios.ts";
@@ -33,7 +33,7 @@ import { extendedTest, slowTest } from "#test/support/suite.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { OutputFolder } from "#traces/save/output-folder.ts";
 
-const ask = (variant: string, options: QuestionOptions) => runPlan(planFor(variant, options));
+const ask = (variant: string, options: CheckRequestOptions) => runPlan(planFor(variant, options));
 const locateExample = (name: string) => join(repositoryRoot, "checker/examples", name);
 
 // The leader's record of a member
@@ -41,7 +41,7 @@ const locateExample = (name: string) => join(repositoryRoot, "checker/examples",
 const lostDisk = locateExample("lost-disk.json");
 
 /** Returns the leader's record of each other member, from the initial state that a search begins with. */
-function readRecords(options: QuestionOptions): Map<string, string> {
+function readRecords(options: CheckRequestOptions): Map<string, string> {
   const setup = buildModel("etcd-3.6", options);
   const members = listScenarioMembers(setup.scenario);
   const nodes = createUnreducedCluster(setup).initial[0].localStates.map(({ node }) => node);
@@ -68,7 +68,7 @@ test.for([
     const changed = [...after.keys()].filter((name) => after.get(name) !== before.get(name));
 
     const notes = describeChangedRecords(
-      createQuestion(resolveVariant("etcd-3.6"), options),
+      createCheckRequest(resolveVariant("etcd-3.6"), options),
     ).join();
     expect([...after.keys()].filter((name) => notes.includes(name))).toEqual(changed);
     if (text === null) expect(notes).toBe("");
@@ -171,7 +171,7 @@ test("the way into a state that needs luck is saved, and the screen names its fi
       Promise.resolve(""),
     );
     const file = saved.traces.get(stuck.trace!)!;
-    expect(formatCheckScreen([row], { elapsedMs: 0, saved })).toContain(file);
+    expect(formatCheckOutput([row], { elapsedMs: 0, saved })).toContain(file);
     return file;
   }
   const sampled = moveTo("randomFaults", stuck);

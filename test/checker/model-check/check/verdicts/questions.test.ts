@@ -4,7 +4,7 @@ import { omit, range } from "es-toolkit";
 import { expect } from "vitest";
 
 import { formatBounds } from "#checker/model-check/check/bounds.ts";
-import type { QuestionOptions } from "#checker/model-check/check/check-options.ts";
+import type { CheckRequestOptions } from "#checker/model-check/check/check-options.ts";
 import { Random } from "#checker/core/random.ts";
 import { walkRandomly } from "#checker/model-check/methods/sampling/walks.ts";
 import { resolveModelOptions } from "#checker/model-check/options/setup.ts";
@@ -225,7 +225,7 @@ slowDescribe("asking differently never turns FAIL into PASS", () => {
     },
   );
 
-  extendedTest.for<[string, QuestionOptions]>([
+  extendedTest.for<[string, CheckRequestOptions]>([
     ["etcd-3.1.4+prevote", { properties: ["liveness"] }],
     ["etcd-3.1.4+prevote", { skip: ["EventuallyRecovers", "safety"] }],
     ["etcd-3.3.14+prevote", { properties: [stable] }],
@@ -242,7 +242,7 @@ slowDescribe("asking differently never turns FAIL into PASS", () => {
     },
   );
 
-  extendedTest.for<QuestionOptions>([
+  extendedTest.for<CheckRequestOptions>([
     { skip: ["RecoveryTime"] },
     { proposals: 1, properties: ["safety"] },
     { proposals: 1, properties: ["NoPanic"] },

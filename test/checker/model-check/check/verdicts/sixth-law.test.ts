@@ -9,11 +9,11 @@ import { expect, test } from "vitest";
 
 import type { VariantModule } from "#checker/api.ts";
 import { mustDecide } from "#checker/verdict/roles.ts";
-import type { QuestionOptions } from "#checker/model-check/check/check-options.ts";
-import { decideAnswer } from "#checker/model-check/check/primary-failure.ts";
+import type { CheckRequestOptions } from "#checker/model-check/check/check-options.ts";
+import { decideOverallVerdict } from "#checker/model-check/check/primary-failure.ts";
 import { planCheck, type Plan } from "#checker/model-check/check/plan.ts";
-import { createQuestion, listQuestions } from "#checker/model-check/check/check-request.ts";
-import { stateAnswer } from "#checker/model-check/check/report/headline.ts";
+import { createCheckRequest, listCheckRequests } from "#checker/model-check/check/check-request.ts";
+import { formatHeadline } from "#checker/model-check/check/report/headline.ts";
 import { listDetails } from "#checker/model-check/check/report/remarks.ts";
 import { assessWholeCheck } from "#checker/model-check/check/whole-check.ts";
 import { toVariant } from "#checker/library/arguments.ts";
@@ -44,7 +44,7 @@ const anyValue = fc.oneof(
   fc.record({ electionTimeout: fc.constantFrom(1500, 2000, 5000) }),
   fc.record({ latency: fc.integer({ min: 1, max: 50 }) }),
 );
-const anyShared = fc.constantFrom<QuestionOptions>(
+const anyShared = fc.constantFrom<CheckRequestOptions>(
   {},
   { seed: 7 },
   { properties: ["safety", "RecoveryTime"] },
@@ -80,9 +80,9 @@ extendedTest("each row gets the tasks that it would get alone", async (context) 
       fc.pre(named.length * members.length > 1);
       const varied = members.map((size) => ({ members: size }));
       const alone = named.flatMap((variant) =>
-        varied.map((own) => planCheck(createQuestion(variant, { ...shared, ...own }))),
+        varied.map((own) => planCheck(createCheckRequest(variant, { ...shared, ...own }))),
       );
-      const together = listQuestions(named, shared, varied).map(planCheck);
+      const together = listCheckRequests(named, shared, varied).map(planCheck);
       expect(together.map(listTasks)).toEqual(alone.map(listTasks));
       expect(together.map(({ omitted }) => omitted)).toEqual(alone.map(({ omitted }) => omitted));
     }),
@@ -147,7 +147,7 @@ const quorumOf =
   ({ ids, voters }) =>
     ids.length >= Math.min(count, voters.length);
 
-slowTest.for<[string, Partial<VariantModule>, QuestionOptions, string]>([
+slowTest.for<[string, Partial<VariantModule>, CheckRequestOptions, string]>([
   [
     "five members",
     { allowsStart: ({ length }) => length === 5, quorum: quorumOf(3) },
@@ -236,8 +236,8 @@ test.for([
   const results = [...passing, reads, searched("LeaderCompleteness", "holds")];
   const row = buildRow(name, results, { members: 5 });
   const assessed = { ...row, results: [...results, ...assessWholeCheck(row, [])] };
-  expect(decideAnswer(assessed)).toBe("unknown");
-  expect(stateAnswer(assessed)).toContain(bug);
+  expect(decideOverallVerdict(assessed)).toBe("unknown");
+  expect(formatHeadline(assessed)).toContain(bug);
 });
 
 test.for([

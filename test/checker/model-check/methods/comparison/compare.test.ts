@@ -13,7 +13,7 @@ import {
   update,
   type VariantModule,
 } from "#checker/api.ts";
-import type { QuestionOptions } from "#checker/model-check/check/check-options.ts";
+import type { CheckRequestOptions } from "#checker/model-check/check/check-options.ts";
 import { findComparison } from "#checker/model-check/check/report/comparison.ts";
 import { runTask } from "#checker/model-check/check/run-task.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
@@ -37,11 +37,15 @@ const step: VariantModule["step"] = (node, input, rules, base) => base(node, inp
 const define = (fields: Partial<VariantModule> = {}) =>
   loadVariantModuleObject({ extends: "etcd-3.6", step, ...fields }, resolveVariant);
 
-const planComparison = (variant: string | RaftVariant, options: QuestionOptions = {}) =>
+const planComparison = (variant: string | RaftVariant, options: CheckRequestOptions = {}) =>
   selectTasks(planFor(variant, options), "baseComparison");
 
 /** Also returns a line for each difference, such as "worse write: the leader crashes (3)". */
-async function compare(variant: string | RaftVariant, options: QuestionOptions, effort: number) {
+async function compare(
+  variant: string | RaftVariant,
+  options: CheckRequestOptions,
+  effort: number,
+) {
   const outcome = await runPlan(scaleSamples(planComparison(variant, options), effort));
   const { comparison, trace, bounds } = findComparison(outcome) ?? {};
   const lines = (comparison?.differences ?? []).map(
@@ -411,7 +415,7 @@ test("the options and a module's timing set the sizes, the timeout and the laten
 });
 
 test("--property runs it alone, and --quick and --skip leave it out", () => {
-  const listKinds = (options: QuestionOptions) =>
+  const listKinds = (options: CheckRequestOptions) =>
     planFor(define(), options).tasks.map(({ search }) => search.kind);
   const properties = ["BaseComparison"];
 

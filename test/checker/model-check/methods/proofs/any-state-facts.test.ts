@@ -11,7 +11,7 @@ import {
   type AbstractMember,
 } from "#checker/model-check/methods/proofs/any-state/representatives.ts";
 import {
-  listAnswers,
+  listReplies,
   listTallies,
   listTimeouts,
   type AbstractMessage,
@@ -181,7 +181,7 @@ function runElectionSteps(edit: Edit): void {
     for (const type of ["MsgPreVoteResp", "MsgVoteResp"] as const)
       listTallies(campaigning(role), toMessage(type), protocol);
   for (const type of ["MsgPreVote", "MsgVote"] as const)
-    listAnswers(voter, toMessage(type), protocol);
+    listReplies(voter, toMessage(type), protocol);
 }
 
 const changeLastRequest = (fields: object): Edit => [

@@ -2,7 +2,7 @@
 
 import { expect, test } from "vitest";
 
-import type { QuestionOptions } from "#checker/model-check/check/check-options.ts";
+import type { CheckRequestOptions } from "#checker/model-check/check/check-options.ts";
 import {
   formatChance,
   formatEstimate,
@@ -12,10 +12,10 @@ import { describeCell, tabulate } from "#checker/model-check/check/report/table.
 import { planFor, runPlan } from "#test/support/plan.ts";
 import { slowTest } from "#test/support/suite.ts";
 
-const planEstimate = (options: QuestionOptions) =>
+const planEstimate = (options: CheckRequestOptions) =>
   planFor("etcd-3.5", { properties: ["RecoveryTime"], ...options });
 
-test.for<QuestionOptions>([
+test.for<CheckRequestOptions>([
   { scenario: "leader-crash" },
   { scenario: "partition" },
   { scenario: "replace-dead-member" },
