@@ -1,12 +1,14 @@
 /**
- * Defines what quorate and an adapter say to each other. An adapter is a user's program that hosts real
- * members of a Raft library. It reads one command per line, and writes one answer per line:
+ * Defines the protocol between quorate and an adapter. An adapter is a user's program that hosts real
+ * members of a Raft library. It reads one command per line, and writes one response per line:
  *
  *     {"op":"tick","cluster":0,"member":2,"seed":81723,"arg":0}
  *     {"sent":[{"to":1,"type":"RequestVote","body":"CAQQ"}],"applied":[1,4],"leader":false}
  *
- * An optional field may be null, because that is how Go and other languages write an empty list.
- * The reference, checker/docs/protocol.md, is generated from the descriptions in this file.
+ * Every optional field may also be null, because that is how Go and other languages write an empty list.
+ *
+ * The descriptions in this file are written for the authors of adapters. The tables of
+ * checker/docs/protocol.md and the published schema, traces/schema/adapter.json, are generated from them.
  */
 
 import Type, { type Static, type TSchema } from "typebox";
@@ -23,36 +25,42 @@ export const protocolVersion = 1;
 export const maxMembers = 5;
 
 export const requiredOpDescriptions = {
-  hello: "Say what the adapter can do. `arg` is the version of the protocol",
+  hello: "Report what the adapter supports. `arg` is the version of the protocol",
   reset:
-    "Forget the cluster. Prepare storage for `member` members, of which the first `arg` are the voters. The others are _spares_",
+    "Discard the cluster, and prepare empty storage for `member` members. The first `arg` of them are the voters. The others are _standby members_, which start outside the configuration",
   restart:
-    "Throw the member away without a clean shutdown, and build it from what its storage has synced. This is also its first start, right after `reset`",
+    "Simulate a power loss: discard the member without a clean shutdown, drop every write that it has not synced, and start it from its storage. This command also starts each member for the first time, right after `reset`",
   tick: "Advance this member's clock by one tick, and let it do its periodic work",
-  deliver: "Hand it the message `body`, which member `from` has sent",
-  propose: "A client writes the number `arg`",
+  deliver: "Pass the member the message `body`, which member `from` sent",
+  propose: "Submit a client's write. Its value is the number `arg`, which is also its ID",
 } as const;
 
-/** What an adapter can list in `hello`. */
+/** An adapter lists those that it supports in its response to `hello`. */
 export const optionalOpDescriptions = {
-  read: "Begin a linearizable read with the ID `arg`. Clocks drift freely, so leave out reads that rest on a lease",
-  compact: "Take a snapshot of the state machine, and drop the log before it",
-  add: "Make the spare or learner `arg` a voter, in one step or several. Start a spare as your library starts a server that will join",
-  addLearner: "Make the spare `arg` a learner, which `add` may promote",
+  read: "Begin a linearizable read with the ID `arg`. Do not use reads that rely on a lease, because the members' clocks drift without a bound",
+  compact: "Take a snapshot of the state machine, and discard the log up to it",
+  add: "Ask this member to make `arg` a voter. `arg` is a standby member or a learner. The change may take several steps",
+  addLearner:
+    "Ask this member to add the standby member `arg` as a learner. A later `add` may promote it",
+  join: "Start this standby member as a future voter (`arg` is 0) or learner (`arg` is 1). List this if your library must know the role at startup. The command comes once, just before the first `add` or `addLearner` that names the member. Until then, leave the member stopped and report an empty state. `addLearner` never names a future voter, but `add` may name a future learner",
   remove:
-    "Remove the voter or learner `arg`. It still gets commands. If your library shuts it down, answer with its last state and no messages",
-  demote: "Make the voter `arg` a learner",
+    "Ask this member to remove the voter or learner `arg`. A removed member still receives commands. If your library shuts it down, respond with its last state and no messages",
+  demote: "Ask this member to turn the voter `arg` into a learner",
   rejoin:
-    "This is no command. It lets `add` name a member that was removed or demoted, and kept its storage",
-  transfer: "Hand the leadership to `arg`",
+    "This is a capability, and is never sent as a command. It allows `add` to name a member that was removed or demoted, and that has kept its storage",
+  transfer: "Ask this member to transfer the leadership to `arg`",
   stall:
-    "Its disk and its state machine complete no job until the command `sync`, which finishes all jobs and ends the stall. A `restart` loses them, and ends it too",
+    "Pause the member's disk and state machine, so that their jobs stay pending. The command `sync` completes all of those jobs and ends the stall. `restart`, `crash` and `tornRestart` end it too",
   finish: "Complete the pending job with the ID `arg`. The member stays stalled",
-  fail: "End the pending job with the ID `arg` with an error. The member stays stalled",
+  fail: "End the pending job with the ID `arg` with an I/O error. The member stays stalled",
+  crash:
+    "Simulate a process crash. It is like `restart`, but the operating system still has the unsynced writes, so the new process reads them. They stay unsynced until the library syncs them, and a later `restart` drops them",
+  tornRestart:
+    "Simulate a power loss in which only some unsynced writes reach the disk. It is like `restart`, but number those writes from 0, oldest first, and keep write `i` if bit `i` of `arg` is set. `arg` is below 2^16. If your storage guarantees an order, also drop each write that must follow a lost one",
   suspect:
-    "Its failure detector reports that `arg` is down. List this if the library relies on one. During a recovery, it comes before each tick, for each member that is down or cut off",
+    "Tell the member that its failure detector considers `arg` to be down. List this if your library relies on one. During the liveness check, the command comes before each tick, for each member that is down or partitioned",
   disconnect:
-    "On a `stream`, its connection to `arg` broke, and is at once there again. Both ends get this command, unless one has restarted",
+    "Tell the member that its connection to `arg` broke and was re-established at once. This happens only on a `stream` network. Both ends receive the command, unless one of them has restarted",
 } as const;
 
 type RequiredOp = keyof typeof requiredOpDescriptions;
@@ -73,7 +81,7 @@ export type NetworkKind = Static<typeof networkSchema>;
 export const jobKindSchema = stringEnum("write", "snapshot", "apply");
 export type JobKind = Static<typeof jobKindSchema>;
 
-/** JSON.parse rounds a larger number, so that different terms would look equal. */
+/** JSON.parse rounds larger numbers, so two different terms could look equal. */
 const integerSchema = Type.Integer({
   description: "an integer of less than 2^53",
   minimum: Number.MIN_SAFE_INTEGER,
@@ -83,7 +91,10 @@ const integersSchema = Type.Array(integerSchema, { description: "an array of int
 const textSchema = Type.String({ description: "a string" });
 const flagSchema = Type.Boolean({ description: "true or false" });
 
-/** Says what a field means. The inner schema keeps its own description, which an error prints after "expected". */
+/**
+ * Attaches the meaning of a field to its type. The two need separate descriptions: the reference prints
+ * the meaning, and an error message prints the type's description, as in "expected an array of integers".
+ */
 const field = <Schema extends TSchema>(schema: Schema, description: string) =>
   Type.Unsafe<Static<Schema>>({ description, allOf: [schema] });
 const orNull = <Schema extends TSchema & { type: string }>(schema: Schema) =>
@@ -93,15 +104,26 @@ const optional = <Schema extends TSchema & { type: string }>(schema: Schema, des
 
 const commandSchema = Type.Object({
   op: field(stringEnum(...commandOps), "What to do"),
-  cluster: field(countSchema, "Which cluster is meant. It is 0 unless `hello` has `clusters`"),
-  member: field(createRangeSchema(0, maxMembers), "Which member is meant, from 1 to at most 5"),
-  seed: field(seedSchema, "Seed whatever your library draws its timeouts from with this, first"),
+  cluster: field(
+    countSchema,
+    "The cluster that the command is for. It is always 0 unless you report `clusters`",
+  ),
+  member: field(
+    createRangeSchema(0, maxMembers),
+    "The member that the command is for, from 1 to at most 5",
+  ),
+  seed: field(
+    seedSchema,
+    "Before you run the command, use this to seed the random numbers of your library, such as its election timeouts",
+  ),
   arg: field(countSchema, "The command's argument, or 0"),
   from: Type.Optional(field(memberSchema, "For `deliver`, the sender")),
-  body: Type.Optional(Type.Unknown({ description: "For `deliver`, the message as it was sent" })),
+  body: Type.Optional(
+    Type.Unknown({ description: "For `deliver`, the `body` that the sender reported" }),
+  ),
 });
 
-/** A command without its cluster, which depends on where the run is hosted. */
+/** A command without its `cluster`, which the pool adds when it assigns the run to a process. */
 export interface Command {
   readonly op: Static<typeof commandSchema>["op"];
   readonly member: number;
@@ -113,40 +135,44 @@ export interface Command {
 export const helloSchema = Type.Object({
   electionTicks: field(
     createRangeSchema(1, 10_000),
-    "Your _longest_ election timeout, in ticks. Choose a tick so short that the random timeouts spread over several",
+    "Your library's _longest_ election timeout, in ticks. Choose a tick that is short enough for the random timeouts to spread over several ticks",
   ),
   network: field(
     networkSchema,
-    "What your transport can do. `any` loses, reorders and duplicates messages. `once` never duplicates, which suits calls with replies. `stream` is like TCP: a link keeps its order, and loses messages only when its connection breaks",
+    "The faults that your transport allows. `any` loses, reorders and duplicates messages. `once` never duplicates them, which suits RPCs. `stream` is like TCP: each link keeps its order, and loses messages only when its connection breaks",
   ),
   ops: field(
     orNull(Type.Array(stringEnum(...optionalOps, ...requiredOps, "sync"))),
     "The optional commands that you support",
   ),
-  name: optional(nameSchema, "What screens and saved files call the library"),
+  name: optional(nameSchema, "The name of the library, for the output and for saved runs"),
   answers: optional(
     Type.Array(stringEnum("propose", "read")),
-    "The requests, of `propose` and `read`, whose client always gets an answer unless its member restarts. Report each in `acked`, `refused`, `reads` or `unknown`, also if the member turns it away at once",
+    "The kinds of request (`propose`, `read`) whose client always gets a result, unless its member restarts. Report every result in `acked`, `refused`, `reads` or `unknown`, even if the member rejects the request at once",
   ),
   forwards: optional(
     Type.Array(stringEnum("propose", "read", "transfer")),
-    "The requests, of `propose`, `read` and `transfer`, that also succeed at a follower or a learner",
+    "The kinds of request (`propose`, `read`, `transfer`) that also succeed at a follower or a learner. To exclude learners, see `limits`",
+  ),
+  retries: optional(
+    flagSchema,
+    "`true` if the adapter or the library may submit a write again without detecting duplicates. Otherwise, a write may be applied twice only in a run in which the network duplicated a message",
   ),
   clusters: optional(
     flagSchema,
-    "`true` if you keep a separate cluster for each value of `cluster`. That is several times as fast, and a seed then repeats a search with any `--jobs`",
+    "`true` if you keep a separate cluster for each value of `cluster`. The search is then several times as fast, and a seed reproduces it with any `--jobs`",
   ),
   deterministic: optional(
     flagSchema,
-    "`true` if the same commands always get the same answers, including the bodies. With `clusters`, quorate then sends commands ahead, which may also follow a panic",
+    "`true` if the same commands always get the same responses, including the bodies. If you also report `clusters`, quorate sends commands without waiting for earlier responses, so a cluster may receive some after a panic",
   ),
   sizes: optional(
     Type.Array(memberSchema, { minItems: 1, description: "numbers of voters" }),
     "The numbers of voters to try. Default: 1 to 5",
   ),
   limits: optional(
-    Type.Array(stringEnum("two-voters", "own-quorums")),
-    "`two-voters` excuses a cluster without a leader if a voter has removed itself, and another has not learned of it and needs its vote. `own-quorums` says that a quorum is not simply a majority",
+    Type.Array(stringEnum("two-voters", "own-quorums", "no-learner-forwarding")),
+    "Limitations of your design that are not bugs. `two-voters`: the cluster may stay without a leader if a voter has removed itself, and another voter has not learned of that and still needs its vote. `own-quorums`: a quorum is not simply a majority. `no-learner-forwarding`: `forwards` applies to followers, but not to learners",
   ),
   version: Type.Optional(
     field(
@@ -159,7 +185,7 @@ export const helloSchema = Type.Object({
 });
 export type Hello = InferReadonly<typeof helloSchema>;
 
-/** A saved run may be older than the demand for `network`. Its search then had the network "any". */
+/** Runs that were saved before `network` became required lack it. Their searches used the network "any". */
 export const savedHelloSchema = Type.Object({
   ...helloSchema.properties,
   network: Type.Optional(helloSchema.properties.network),
@@ -167,15 +193,21 @@ export const savedHelloSchema = Type.Object({
 
 const panicField = optional(
   textSchema,
-  "The text of what the library has thrown. Such an answer needs no other field",
+  "The exception or failed assertion that ended the library, with its stack. A response with this field needs no other",
+);
+
+const escapedField = optional(
+  textSchema,
+  "Set this if the adapter has lost control of the library: a thread or timer runs outside it, or a member is blocked on a lock. Name the thread in the first line, and add its stack. quorate stops with exit code 2, and does not blame the library. A response with this field needs no other",
 );
 
 export const resetResponseSchema = Type.Object({
   note: optional(
     textSchema,
-    "The options of the library, which you choose from `seed`. Make its limits tiny in half of the runs, such as one entry in an append",
+    "The library's options for this run, which you choose from `seed`. Make its limits tiny in half of the runs, such as one entry per append",
   ),
   panic: panicField,
+  escaped: escapedField,
 });
 export type ResetResponse = InferReadonly<typeof resetResponseSchema>;
 
@@ -183,25 +215,25 @@ export const sentSchema = Type.Object({
   to: field(memberSchema, "The receiver"),
   type: field(
     Type.String({ description: "a name of 1 to 200 characters", minLength: 1, maxLength: 200 }),
-    "A short name, without numbers",
+    "A short name for the kind of message, without numbers",
   ),
   body: Type.Unknown({
     description:
-      "Any JSON value, which comes back in `deliver`, perhaps several times. It can be the serialized message, or its position in a list of yours",
+      "Any JSON value. quorate passes it back in `deliver`, perhaps several times. It can be the serialized message, or an index into a list that you keep",
   }),
-  note: optional(textSchema, 'What the message says, such as `"term 3, index 7"`'),
+  note: optional(textSchema, 'A summary for the output, such as `"term 3, index 7"`'),
 });
 
 export type ReportedMessage = InferReadonly<typeof sentSchema>;
 
 export const jobSchema = Type.Object({
-  id: field(countSchema, "A number that no other of its pending jobs has"),
+  id: field(countSchema, "A number that is unique among the member's pending jobs"),
   kind: field(
     jobKindSchema,
     "`write` stores entries or a vote. `snapshot` builds, stores or installs one. `apply` applies committed entries",
   ),
   canFail: optional(flagSchema, "`true` if the command `fail` may name it"),
-  note: optional(textSchema, 'What it will do, such as `"entries 4 to 6"`'),
+  note: optional(textSchema, 'A summary for the output, such as `"entries 4 to 6"`'),
 });
 
 const readSchema = Type.Array(integerSchema, {
@@ -213,29 +245,35 @@ const readSchema = Type.Array(integerSchema, {
 export const responseSchema = Type.Object({
   sent: field(
     orNull(Type.Array(sentSchema)),
-    "The messages that it has sent since its last answer. The reply to a call is a message too. Deliver a member's messages to itself on your own",
+    "The messages that the member has sent since its last response. The reply to an RPC is a message too. Deliver a member's messages to itself inside the adapter",
   ),
   applied: field(
     orNull(integersSchema),
-    "Its state machine, which is the list of the numbers that it has applied, without empty entries and changes of membership. A snapshot holds that list, and a state machine on disk keeps it across a restart",
+    "The member's state machine: the list of all writes that it has applied, without empty entries and membership changes. A snapshot contains this list, and a state machine on disk keeps it across a restart",
   ),
-  leader: field(flagSchema, "Whether it takes itself for the leader"),
-  candidate: optional(flagSchema, "Whether it asks for votes or pre-votes"),
+  leader: field(flagSchema, "Whether the member believes that it is the leader"),
+  candidate: optional(flagSchema, "Whether the member is asking for votes or pre-votes"),
   term: optional(
     integerSchema,
-    "The current term. If several leaders may share a term, and are ordered by their IDs, report `8 * term + ID` here and in `log`, with the ID of the leader or candidate that the vote or the entry is from. Leave out `vote` then",
+    "The current term. Some libraries let several leaders share a term, and order them by ID. In that case, omit `vote`, and report `8 * term + ID` here and in `log`. The ID is that of the candidate that got the vote, or of the leader that created the entry",
   ),
-  vote: optional(integerSchema, "The member that it has voted for in `term`, or 0"),
+  vote: optional(integerSchema, "The candidate that the member voted for in `term`, or 0"),
   log: optional(
     integersSchema,
-    "The terms of its entries. After a compaction, begin with the last entry of the snapshot. Leave it out, with `first` and `commit`, while a stalled disk hides entries",
+    "The term of each log entry. After a compaction, begin with the last entry of the snapshot. If you cannot see all entries while the disk is stalled, omit `log`, `first` and `commit` for that time",
   ),
   first: optional(countSchema, "The index of the first entry in `log`. Default: 1"),
-  commit: optional(integerSchema, "The commit index"),
-  acked: optional(integersSchema, 'The writes whose clients were told "done" in this step'),
+  commit: optional(
+    integerSchema,
+    "The highest index that the member considers committed. While the member is stalled, an index that has only moved in memory promises nothing. It counts once the member applies or acknowledges a write, serves a read, or is no longer stalled",
+  ),
+  acked: optional(
+    integersSchema,
+    "The writes that were reported to their clients as successful during this command",
+  ),
   refused: optional(
     integersSchema,
-    'The writes whose clients were told "this will never be applied"',
+    "The writes whose clients were told that they will never be applied",
   ),
   unknown: optional(
     integersSchema,
@@ -243,35 +281,43 @@ export const responseSchema = Type.Object({
   ),
   reads: optional(
     Type.Array(readSchema),
-    "`[id, length]` for each read that ends in this step. `length` is that of the list which it saw",
+    "`[id, length]` for each read that completed during this command. `length` is the number of applied writes that the read saw",
   ),
   voters: optional(
     integersSchema,
-    "The voters, as this member sees them. `add` and `remove` need it. In a joint configuration, these are the new ones",
+    "The voters in this member's configuration. In a joint configuration, these are the new voters. Required if you support membership changes",
   ),
   outgoing: optional(integersSchema, "In a joint configuration, all of the old voters"),
-  learners: optional(integersSchema, "The members that get the log, and do not vote"),
+  learners: optional(integersSchema, "The members that receive the log but do not vote"),
   votersIndex: optional(
     integerSchema,
-    "The index up to which `voters`, `outgoing` and `learners` take the log into account. That is the last index if a change takes effect when it is appended, and the applied index if when it is applied",
+    "The log index as of which `voters`, `outgoing` and `learners` are reported. If a membership change takes effect when it is appended, this is the last index. If it takes effect when it is applied, this is the applied index",
   ),
   jobs: optional(
     Type.Array(jobSchema),
-    "While it is stalled, the pending jobs that may end next, oldest first. Hold back a job that must wait for another",
+    "While the member is stalled, the pending jobs that may complete next, oldest first. Omit a job that must wait for another",
   ),
   stopped: optional(
     flagSchema,
-    "`true` if the library has shut down because a job failed. quorate restarts it before it demands a recovery",
+    "`true` if the library has shut down because a job failed. quorate restarts the member before the liveness check",
   ),
   triggered: optional(
     Type.Array(Type.String()),
-    "The names of the open bugs that have made it act wrongly in this step. A known failure whose run has such a name hides only runs that have it too",
+    "A tag for each known bug that made the member act wrongly during this command. A known failure whose run has a tag suppresses only runs with that tag",
   ),
-  note: optional(textSchema, "Anything else about its state, such as what its storage holds"),
+  errors: optional(
+    Type.Array(textSchema, { description: "an array of strings" }),
+    "The errors that the library or its runtime logged during this command and survived, each with its stack if it has one. They are not failures. quorate counts them, and shows the first",
+  ),
+  note: optional(
+    textSchema,
+    "Anything else that the output should show, such as what the storage holds",
+  ),
   panic: panicField,
+  escaped: escapedField,
 });
 export type AdapterResponse = InferReadonly<typeof responseSchema>;
-/** All that a member says, apart from its messages. */
+/** A member's response without its messages. */
 export type MemberReport = Omit<AdapterResponse, "sent">;
 
 /** The published form, traces/schema/adapter.json. A line must match one of its definitions. */
@@ -291,8 +337,11 @@ export const protocolSchema = {
     resetAnswer: { ...resetResponseSchema, additionalProperties: false },
     answer: responseSchema,
     panicAnswer: Type.Object({ panic: Type.String({ minLength: 1 }) }),
+    escapedAnswer: Type.Object({ escaped: Type.String({ minLength: 1 }) }),
   },
-  anyOf: ["command", "helloAnswer", "resetAnswer", "answer", "panicAnswer"].map((name) => ({
-    $ref: `#/$defs/${name}`,
-  })),
+  anyOf: ["command", "helloAnswer", "resetAnswer", "answer", "panicAnswer", "escapedAnswer"].map(
+    (name) => ({
+      $ref: `#/$defs/${name}`,
+    }),
+  ),
 };

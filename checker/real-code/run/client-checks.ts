@@ -8,6 +8,7 @@ import type { AdapterResponse, Command } from "#checker/real-code/protocol/schem
 import { formatCountWithNoun } from "#traces/util/format.ts";
 import { lastIndexOf, type MemberState } from "./member-state.ts";
 import type { Fail } from "./properties.ts";
+import { isRestartOp } from "./schedule.ts";
 
 export type ClientEvents = Pick<AdapterResponse, "acked" | "refused" | "unknown" | "reads">;
 
@@ -48,7 +49,7 @@ export class ClientChecks {
 
     const { applied } = after;
     if (applied !== before.applied) this.#checkApplied(member, applied);
-    if (applied.length < before.applied.length && op !== "restart")
+    if (applied.length < before.applied.length && !isRestartOp(op))
       this.fail(
         "AppliedNeverShrinks",
         `member ${member} went back from ${formatCountWithNoun(before.applied.length, "applied write")} to ${applied.length}, without a restart`,
@@ -64,7 +65,7 @@ export class ClientChecks {
       for (const [id, length] of reads)
         this.#checkRead(this.#end(command, "reads", id!), member, length!);
 
-    if (op === "restart")
+    if (isRestartOp(op))
       for (const request of this.waiting)
         if (request.member === member) this.waiting.delete(request);
   }

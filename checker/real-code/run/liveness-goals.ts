@@ -28,6 +28,7 @@ export function pursueLivenessGoal(
     case "transfer":
       return transferLeadership(cluster);
     case "incident":
+    case "reboot":
       return stageIncident(cluster);
   }
 }
@@ -196,7 +197,11 @@ async function stageIncident(cluster: FaultFreeCluster): Promise<boolean> {
   const cost = await awaitStableLeader(cluster);
   if (cost === null) return false;
   if (isUndisturbed)
-    run.recovery!.incident = { ...cost, hasDeposed: cluster.leaderSince !== leaderSince };
+    run.recovery!.incident = {
+      ...cost,
+      kind: "partition",
+      hasDeposed: cluster.leaderSince !== leaderSince,
+    };
   limitRounds(cluster, cost, `after member ${follower} had been cut off and returned`);
   return true;
 }

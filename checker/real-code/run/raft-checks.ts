@@ -25,7 +25,7 @@ import { noNode, type LogIndex, type NodeId, type Term } from "#model/raft/ids.t
 import type { LogEntryRun, RaftLog } from "#model/raft/node.ts";
 import { lastIndexOf, reportedTermAt, type MemberState, type ReportedLog } from "./member-state.ts";
 import type { Fail, PropertyName } from "./properties.ts";
-import type { StepOp } from "./schedule.ts";
+import { isRestartOp, type StepOp } from "./schedule.ts";
 
 type NamedInvariant = ClusterInvariant & { readonly name: PropertyName };
 
@@ -59,7 +59,7 @@ export class RaftChecks {
     if (term === undefined) return;
 
     // A restart or a failed write may take back a term or a vote that nobody has heard of.
-    const binding = op === "restart" || op === "fail" ? this.#announced[id] : before;
+    const binding = isRestartOp(op) || op === "fail" ? this.#announced[id] : before;
     this.#checkTerm(id, binding, after);
     if (after.isLeader && after !== before) this.#leadersByTerm.set(term, id);
     if (after.vote !== before.vote) this.#checkVote(id, binding, after);

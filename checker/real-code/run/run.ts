@@ -37,7 +37,14 @@ import {
 import { describeCrash, describePanic } from "./panics.ts";
 import { RunViolation, type Fail, type PropertyName } from "./properties.ts";
 import { RaftChecks } from "./raft-checks.ts";
-import type { RecoveryPlan, Schedule, Setup, Step, StepOp } from "./schedule.ts";
+import {
+  isRestartOp,
+  type RecoveryPlan,
+  type Schedule,
+  type Setup,
+  type Step,
+  type StepOp,
+} from "./schedule.ts";
 import { VoterChecks } from "./voter-checks.ts";
 
 export interface RunOptions {
@@ -87,7 +94,10 @@ export interface RecoveryRecord {
   /** Set if nothing more was demanded, since a change of members may have made those that are down indispensable. */
   isAbandoned?: true;
   /** What the return of a follower that was cut off has caused. */
-  incident?: RecoveryCost & { readonly hasDeposed: boolean };
+  incident?: RecoveryCost & {
+    readonly kind: "partition" | "followerReboot" | "leaderReboot";
+    readonly hasDeposed: boolean;
+  };
 }
 
 /** An answer, and what it was found to say. */
@@ -124,6 +134,8 @@ export class Run {
   readonly removed = new Set<number>();
   /** The members that were ever asked to join, as voters or as learners. */
   readonly invited = new Set<number>();
+  /** The errors that the library has logged. `first` has the lines of the first one, and is safe to print. */
+  readonly loggedErrors: { count: number; first?: readonly string[] } = { count: 0 };
   hasMembershipChanges = false;
   recovery: RecoveryRecord | undefined;
   violation: RunViolation | undefined;
@@ -245,6 +257,8 @@ export class Run {
       case "disconnect":
         return this.#disconnect(step);
       case "restart":
+      case "crash":
+      case "tornRestart":
         return this.#restart(step);
       case "sync":
         return this.#give(this.stalled.has(member) ? [createStepCommand(step, op, member)] : []);
@@ -278,10 +292,10 @@ export class Run {
     if (op === "remove" || op === "demote") this.removed.add(arg);
     if (op === "add" || op === "addLearner") this.invited.add(arg);
     if (op === "stall") this.stalled.add(member);
-    if (op === "sync" || op === "restart") this.stalled.delete(member);
+    if (op === "sync" || isRestartOp(op)) this.stalled.delete(member);
     if (op === "disconnect") this.network.breakLink(member, arg);
     // A member's connections end with its process.
-    if (op === "restart" && this.network.kind === "stream")
+    if (isRestartOp(op) && this.network.kind === "stream")
       for (const peer of this.#listPeers(member)) this.network.breakLink(member, peer);
   }
 
@@ -309,11 +323,14 @@ export class Run {
   }
 
   #restart(step: Step): Promise<void> {
-    const { member } = step;
+    const { op, member, arg } = step;
     const peers =
       this.network.kind === "stream" && this.#reportsDisconnects ? this.#listPeers(member) : [];
     const reports = peers.map((peer) => createStepCommand(step, "disconnect", peer, member));
-    return this.#give([...reports, createStepCommand(step, "restart", member)]);
+    return this.#give([
+      ...reports,
+      createStepCommand(step, op as Command["op"], member, op === "tornRestart" ? arg : 0),
+    ]);
   }
 
   async #disconnect(step: Step): Promise<void> {
@@ -393,7 +410,7 @@ export class Run {
   #readAnswer(order: StepCommand, line: string): ReadAnswer {
     const { member } = order;
     // Only a stalled member may have jobs, so the same report must be checked again once it is not.
-    const endsStall = order.op === "sync" || order.op === "restart";
+    const endsStall = order.op === "sync" || isRestartOp(order.op);
     const last = endsStall ? undefined : this.#lastAnswers[member];
     if (line === last?.line) return last;
 

@@ -33,8 +33,14 @@ export const stepOps = [
   "fail",
   "suspect",
   "demote",
+  "crash",
+  "tornRestart",
 ] as const;
 export type StepOp = (typeof stepOps)[number];
+
+/** Tests whether a step or command replaces a member's process. The three differ only in which writes survive. */
+export const isRestartOp = (op: string): op is "restart" | "crash" | "tornRestart" =>
+  op === "restart" || op === "crash" || op === "tornRestart";
 
 /** The steps whose `arg` names a member. */
 export const opsAboutMembers: readonly StepOp[] = [
@@ -88,6 +94,7 @@ export const livenessGoalNames = [
   "change",
   "transfer",
   "incident",
+  "reboot",
 ] as const;
 export type LivenessGoalName = (typeof livenessGoalNames)[number];
 

@@ -105,6 +105,10 @@ function describeAction(steps: Steps, origin: string | undefined): string {
       return `a client reads${times} at ${member}`;
     case "restart":
       return `${member} restarts${times}`;
+    case "crash":
+      return `${member} crashes and restarts${times}, keeping its unsynced writes`;
+    case "tornRestart":
+      return `${member} loses power and restarts${times}; only some unsynced writes survive`;
     case "compact":
       return `${member} compacts its log${times}`;
     case "add":
