@@ -8,6 +8,7 @@
 
 import { memoize } from "es-toolkit";
 
+import { createHugeNumber } from "#checker/core/properties/huge-number.ts";
 import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
 import { isUserProperty } from "#checker/core/properties/user-code/user-property.ts";
 import { changeMemberView, type MemberView } from "#checker/core/properties/user-code/views.ts";
@@ -27,7 +28,7 @@ type Objection = ReturnType<NonNullable<ClusterInvariant["checkState"]>>;
 interface TrialOptions {
   /** Changes a view before it gets other numbers. `lowest` is the lowest term of the members that are shown. */
   readonly prepare: (view: MemberView, lowest: number) => MemberView;
-  /** Whether the states are so many that each gets only one of the trials with constants. */
+  /** Whether the states are so many that each gets only one of the trials at a constant or an overflow. */
   readonly takesTurns: boolean;
   readonly runTrial: (check: () => Objection) => Objection;
 }
@@ -42,7 +43,13 @@ interface Trial {
 
 const trialsOfEveryState: readonly Trial[] = [
   { gap: 1, lowestTerm: 0 },
-  { gap: 2 ** 40, lowestTerm: 0 },
+  { gap: createHugeNumber(40), lowestTerm: 0 },
+];
+
+/** These put the members' terms on both sides of the points at which a 32-bit integer overflows. */
+const overflowTrials: readonly Trial[] = [
+  { gap: 1, lowestTerm: 2 ** 31 - 1 },
+  { gap: 1, lowestTerm: 2 ** 32 - 1 },
 ];
 
 /** Returns an invariant of renumbered states, which is violated if the user's objects to any trial. */
@@ -51,7 +58,7 @@ export function withNumberTrials(
   { prepare, takesTurns, runTrial }: TrialOptions,
 ): ClusterInvariant {
   const { checkState, checkTransition } = invariant;
-  const ofConstants = listConstantTrials(invariant);
+  const boundaryTrials = [...overflowTrials, ...listConstantTrials(invariant)];
   const getConverter = memoize((trial: Trial) =>
     memoize((lowest: number) =>
       memoizeByObject((member: ObservableMemberState) =>
@@ -66,9 +73,9 @@ export function withNumberTrials(
     check: (concrete: ObservableMemberState[]) => Objection,
   ): Objection {
     const lowest = Math.min(...members.map(({ term }) => term));
-    const count = takesTurns ? 1 : maxConstantTrials;
-    const first = count * (calls++ % Math.ceil(ofConstants.length / count));
-    for (const trial of [...trialsOfEveryState, ...ofConstants.slice(first, first + count)]) {
+    const count = takesTurns ? 1 : maxBoundaryTrials;
+    const first = count * (calls++ % Math.ceil(boundaryTrials.length / count));
+    for (const trial of [...trialsOfEveryState, ...boundaryTrials.slice(first, first + count)]) {
       const concrete = members.map(getConverter(trial)(lowest));
       const objection = runTrial(() => catchObjection(() => check(concrete)));
       if (objection !== null) return objection;
@@ -90,8 +97,8 @@ export function withNumberTrials(
   };
 }
 
-/** The trials of two constants. If an invariant has more, they take turns in any case. */
-const maxConstantTrials = 12;
+/** Enough for the overflows and two constants. If an invariant has more constants, the trials always take turns. */
+const maxBoundaryTrials = 14;
 
 function listConstantTrials(invariant: ClusterInvariant): Trial[] {
   const constants = isUserProperty(invariant) ? invariant.listConstants() : [];

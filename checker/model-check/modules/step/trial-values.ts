@@ -6,7 +6,7 @@
  * large n. We cannot try every n, so we try those at which a module is most likely to act differently:
  *
  *     0, 1, 4, 5                      the shortest gap, and
- *     0, 1, 2^33 + 1, 2^33 + 2        a huge gap, to lie on both sides of any threshold
+ *     0, 1, h + 1, h + 2              a huge gap h, to lie on both sides of any threshold
  *     0, 1, 17, 18                    a gap that depends on the seed, to vary the remainders
  *     0, 1, 100, 101                  for the constant 100 in the source, as in `commit === 100`
  *     0, 1, 101, 102                  the same as a distance, as in `last - match === 100`
@@ -16,6 +16,7 @@
 
 import { uniqBy } from "es-toolkit";
 
+import { createHugeNumber } from "#checker/core/properties/huge-number.ts";
 import type { TermAndIndexConstants } from "./source-constants.ts";
 
 /** Each list is in ascending order, without duplicates. The indexes begin with 0. */
@@ -35,7 +36,7 @@ interface Gap {
 const largeGapThreshold = 1000;
 /** The shortest and the longest length that we give to a large gap. */
 const shortestLength = 3;
-const hugeLength = 2 ** 33;
+const hugeLength = createHugeNumber(33);
 /** Limits the cost of a source with many constants. Other seeds select the trials that are left out. */
 const maxTrialsAtConstants = 32;
 

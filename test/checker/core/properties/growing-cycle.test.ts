@@ -38,6 +38,7 @@ specify("a condition that should stay false", repeat, {
   unconfirmed: {
     "it is true in one early state": ({ term }) => term === 7,
     "it is true from some term on": ({ term }) => term > 1e9,
+    "it is true once a term needs more than 24 bits": ({ term }) => term >> 24 !== 0,
     "it is true periodically": ({ term }) => term % 1000 === 3,
     "it reads a list that grows": ({ log }) => log.runs.length > 9,
     "it reads a flag that becomes a number": ({ own }) => own!["late"] === -1,

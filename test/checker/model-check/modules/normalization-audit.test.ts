@@ -85,6 +85,8 @@ describe("the audit", () => {
   test.for<[string, (node: NodeState) => boolean]>([
     ["a short log", ({ log }) => lastIndex(log) < 7],
     ["a high term", ({ term }) => term > 1e9],
+    ["the high bits of a term", ({ term }) => term >> 16 !== 0],
+    ["the high bits of an index", ({ log }) => lastIndex(log) >> 28 !== 0],
     ["a ratio", ({ commit, log }) => commit > 0.9 * lastIndex(log)],
     ["the number of old terms", ({ log }) => log.runs.length > 1],
   ])("detects a condition on %s", ([, condition]) => {

@@ -157,6 +157,13 @@ extendedTest("it does not if the search is interrupted, which may hide a violati
 
 extendedTest.for<[string, UserProperty]>([
   ["a limit on terms", forbid(({ term }) => term > 10 ** 9)],
+  ["a shift of terms", forbid(({ term }) => term >> 30 !== 0)],
+  ["a shift of indexes", forbid(({ index }) => index >> 30 !== 0)],
+  ["a term as a signed 32-bit integer", forbid(({ term }) => (term | 0) < 0)],
+  [
+    "a comparison of terms as unsigned 32-bit integers",
+    forbid(({ term }, all) => all.some((other) => term < other.term && term >>> 0 > other.term >>> 0)),
+  ],
   ["a limit on indexes", forbid(({ index }) => index > 10 ** 9)],
   ["a limit on the terms of runs", forbid(({ log }) => log.runs.some(({ term }) => term > 5000))],
   [
