@@ -12,14 +12,20 @@ import type { Request, Response } from "./threads.ts";
 const port = parentPort!;
 const customProperties = loadProperties(workerData as string[]);
 
-async function serve({ id, task, deadlineMs, stopFlag, pauseFlag }: Request): Promise<void> {
+async function serve(request: Request): Promise<void> {
+  const { id, task, deadlineMs, stopFlag, pauseFlag, activeRequest } = request;
+  Atomics.store(activeRequest, 0, id);
+
   const post = (response: Response) => port.postMessage({ id, ...response });
   const reached = { states: 0 };
   const limits = startLimits({}).with({
     reached,
     deadlineMs,
     isInterrupted: () => Atomics.load(stopFlag, 0) === 1,
-    awaitTurn: async () => void (await Atomics.waitAsync(pauseFlag, 0, 1).value),
+    async awaitTurn() {
+      await Atomics.waitAsync(pauseFlag, 0, 1).value;
+      Atomics.store(activeRequest, 0, id);
+    },
     label: `${task.setup.variant.name} ${task.search.where}`,
     progress: {
       ...silentProgressReporter,

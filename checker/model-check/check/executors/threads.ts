@@ -38,6 +38,8 @@ export interface Request {
   readonly stopFlag: Int32Array;
   /** Likewise, the task sleeps while this one is 1 (see turns.ts). */
   readonly pauseFlag: Int32Array;
+  /** The thread stores the `id` here whenever the task starts or resumes. All of its requests share this cell. */
+  readonly activeRequest: Int32Array;
 }
 
 export type Response =
@@ -58,6 +60,8 @@ export class ThreadPool {
   readonly #abandoned = new Set<Worker>();
   /** The thread of each unanswered request, by its ID, the oldest first. */
   readonly #busy = new Map<number, Worker>();
+  /** The `activeRequest` of each thread. */
+  readonly #activeRequests = new WeakMap<Worker, Int32Array>();
   #lastId = 0;
   #isClosed = false;
 
@@ -111,6 +115,7 @@ export class ThreadPool {
     const id = (this.#lastId += 1);
     this.#busy.set(id, worker);
     const [stopFlag, pauseFlag] = [createFlag(), createFlag()];
+    const activeRequest = this.#activeRequests.getOrInsertComputed(worker, createFlag);
     let overrunMs = 0;
     const watch = setInterval(() => {
       const limit = findLimit();
@@ -125,7 +130,8 @@ export class ThreadPool {
 
     let states = 0;
     try {
-      worker.postMessage({ id, task, deadlineMs, stopFlag, pauseFlag } satisfies Request);
+      const request: Request = { id, task, deadlineMs, stopFlag, pauseFlag, activeRequest };
+      worker.postMessage(request);
       for await (const [message] of on(worker, "message", { close: ["exit"] })) {
         const response = message as Response & Pick<Request, "id">;
         if (response.id !== id) continue;
@@ -142,12 +148,15 @@ export class ThreadPool {
       if (limit !== null) return leaveOpen(task, { ...afterLimit(limit), states }, decided);
       if (!this.#abandoned.has(worker)) throw new Error("a thread ended without a result");
     } catch (error) {
-      return leaveOpen(task, { ...afterThrow(error), states }, decided);
+      // A thread's error reaches all of its tasks, but only the one that was running is to blame. The cell is
+      // still 0 if the thread has failed while loading.
+      const blamedId = Atomics.load(activeRequest, 0) || id;
+      if (blamedId === id) return leaveOpen(task, { ...afterThrow(error), states }, decided);
     } finally {
       clearInterval(watch);
       this.#busy.delete(id);
     }
-    // The thread was ended because of another task on it.
+    // The thread has ended because of another task on it.
     return await this.#ask(task, turn, deadlineMs, findLimit, onDecided, decided);
   }
 

@@ -25,8 +25,10 @@ test("a thread runs a task within the request's limits, and reports each stage",
     return results;
   });
   const stopFlag = new Int32Array(1);
-  port.emit("message", { id: 7, task: buildTask(), deadlineMs: 90_000, stopFlag });
+  const activeRequest = new Int32Array(1);
+  port.emit("message", { id: 7, task: buildTask(), deadlineMs: 90_000, stopFlag, activeRequest });
   await elapse(0);
+  expect(activeRequest[0]).toBe(7);
   expect(post.mock.calls.flat()).toEqual([
     { id: 7, kind: "progress", text: "test in scenario", states: 0 },
     { id: 7, kind: "decided", results: results.slice(0, 1) },

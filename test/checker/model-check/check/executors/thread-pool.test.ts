@@ -209,6 +209,23 @@ test("a paused task begins again if its thread is ended because of another", asy
   expect(await long.readAnswer()).toEqual(results);
 });
 
+test.for(["paused", "running"])(
+  "an endless loop in the %s task costs the other task on its thread nothing",
+  async (looping) => {
+    const { submit, workers } = createPool({ threads: 1, deadlineMs: 20_000 });
+    const tasks = [await submit(), await submit()];
+    await elapse(10_100);
+
+    const i = looping === "paused" ? 0 : 1;
+    const { id, activeRequest } = workers[0]!.requests[i]!;
+    activeRequest[0] = id;
+    workers[0]!.emit("error", new UsageError("an endless loop"));
+    expect(await tasks[i]!.readAnswer()).toMatchObject([{ cause: "error" }, { cause: "error" }]);
+    await workers[1]!.respond(done);
+    expect(await tasks[1 - i]!.readAnswer()).toEqual(results);
+  },
+);
+
 test("a paused task wakes up to be cancelled, and leaves no thread taken", async () => {
   const { submit, countTasks } = createPool({ threads: 1, deadlineMs: 20_000 });
   const long = await submit();
