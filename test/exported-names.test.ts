@@ -22,7 +22,7 @@ test("no two source files export the same name", () => {
     exclude: ["**/examples/**"],
   });
   const exported = files.flatMap((file) => listExportedNames(file).map((name) => ({ name, file })));
-  expect(exported.map(({ name }) => name)).toContain("combineAnswers");
+  expect(exported.map(({ name }) => name)).toContain("combineVerdicts");
 
   const byName = Map.groupBy(exported, ({ name }) => name);
   expect([...byName.values()].filter((all) => all.length > 1)).toEqual([]);

@@ -105,7 +105,9 @@ test("each claim about a variant names the folders that its code imports", () =>
     .filter((line) => line.startsWith("| "))
     .map((row) => findAll(row.split(" | ")[2] ?? "", /`([\w./-]+\/)`/g))
     .filter((folders) => folders.length > 0)
-    .filter((folders) => folders.every((name) => /^(core|methods|variants)\//.test(name)));
+    .filter((folders) =>
+      folders.every((name) => /^(core|model-check\/(methods|modules))\//.test(name)),
+    );
   expect(rows.length).toBeGreaterThan(8);
 
   for (const folders of rows) {
@@ -119,7 +121,8 @@ test("each claim about a variant names the folders that its code imports", () =>
 /** Lists the folders of core/ and methods/ from which a folder of checker/ imports code, and not just types. */
 function listImportedFolders(folder: string): string[] {
   const directory = join("checker", folder);
-  const valueImport = /^import (?!type)[^;]* from "#checker\/((?:core|methods)\/.+\/)[^/]+";/gm;
+  const valueImport =
+    /^import (?!type)[^;]* from "#checker\/((?:core|model-check\/methods)\/.+\/)[^/]+";/gm;
   return readdirSync(join(repositoryRoot, directory), { recursive: true, encoding: "utf8" })
     .filter((name) => name.endsWith(".ts"))
     .flatMap((name) => findAll(readDocument(join(directory, name)), valueImport));

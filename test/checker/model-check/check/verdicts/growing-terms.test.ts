@@ -162,7 +162,9 @@ extendedTest.for<[string, UserProperty]>([
   ["a term as a signed 32-bit integer", forbid(({ term }) => (term | 0) < 0)],
   [
     "a comparison of terms as unsigned 32-bit integers",
-    forbid(({ term }, all) => all.some((other) => term < other.term && term >>> 0 > other.term >>> 0)),
+    forbid(({ term }, all) =>
+      all.some((other) => term < other.term && term >>> 0 > other.term >>> 0),
+    ),
   ],
   ["a limit on indexes", forbid(({ index }) => index > 10 ** 9)],
   ["a limit on the terms of runs", forbid(({ log }) => log.runs.some(({ term }) => term > 5000))],
