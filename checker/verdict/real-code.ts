@@ -34,10 +34,13 @@ interface SearchSummary {
   readonly exercised: { readonly writes: number };
   readonly hasIdleRestarts?: boolean;
   readonly hasCutRecovery?: boolean;
+  /** Present if the search ran scenario scripts of the user. */
+  readonly unreachedGoals?: readonly unknown[];
 }
 
 /** Why a search that has found nothing has not shown enough either. */
-type Doubt = "notBegun" | "endedEarly" | "noWrite" | "idleRestarts" | "cutRecovery";
+type Doubt =
+  "notBegun" | "endedEarly" | "unreachedGoal" | "noWrite" | "idleRestarts" | "cutRecovery";
 
 export function findReasonForUnknown(search: SearchSummary): Doubt | null {
   const { failures, runs, earlyEnd, exercised } = search;
@@ -45,6 +48,7 @@ export function findReasonForUnknown(search: SearchSummary): Doubt | null {
   if (runs === 0) return "notBegun";
   // A search that the user's own time limit has ended is a smaller sample, but as valid as any other.
   if (earlyEnd !== undefined && earlyEnd !== "time") return "endedEarly";
+  if (search.unreachedGoals?.length) return "unreachedGoal";
   if (exercised.writes === 0) return "noWrite";
   if (search.hasIdleRestarts) return "idleRestarts";
   return search.hasCutRecovery ? "cutRecovery" : null;

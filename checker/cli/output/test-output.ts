@@ -1,44 +1,46 @@
-/** The screen of `quorate test`. It has the table of the first failure, and a few lines on each other one. */
-
-import { pick } from "es-toolkit";
+/**
+ * Formats the output of `quorate test`: the verdict, the table of the first failure, a few lines on
+ * each further failure, and the summary of what was tested.
+ */
 
 import type { SavedRun } from "#checker/real-code/failures/saved-run.ts";
 import { excerptLines } from "#checker/real-code/protocol/error-output.ts";
 import { formatRunTable } from "#checker/real-code/report/run-table.ts";
 import type { ReportedFailure, TestReport } from "#checker/real-code/report/schema.ts";
+import { summarizeTest } from "#checker/real-code/report/summary/summary.ts";
 import {
   describeFailure,
   describeSearch,
   formatReplayCommand,
-  listCoverage,
   stateTestHeadline,
 } from "#checker/real-code/report/wording.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
 import { formatWithThousandsSeparators, wrapText } from "#traces/util/format.ts";
 import { formatPath, formatSections, formatVerdict, joinParagraphs } from "./layout.ts";
+import { formatTestSummary } from "./test-summary.ts";
 
-/** The page has all of them. */
+/** The HTML report shows the whole error output. */
 const maxErrorLines = 8;
 
-interface TestScreenOptions {
-  /** The adapter's command, which no report has. */
+interface TestOutputOptions {
+  /** The adapter's command. The report omits its arguments, because they may be secrets. */
   readonly command: readonly string[];
+  /** The path of the HTML report, if one was saved. */
   readonly page: string | undefined;
   readonly isVerbose: boolean;
 }
 
-/** @param runs - The run of each of the report's failures. */
+/** @param runs - The saved run of each failure, in the order of `report.failures`. */
 export function formatTestOutput(
   report: TestReport,
   runs: readonly SavedRun[],
-  { command, page, isVerbose }: TestScreenOptions,
+  { command, page, isVerbose }: TestOutputOptions,
 ): string[] {
   const { answer, failures } = report;
   const headline = stateTestHeadline(report, command);
   const file = failures[0]?.file;
-  const coverage = listCoverage(report);
+  const summary = summarizeTest(report);
   const messages = isVerbose ? [describeMessages(report)] : [];
-  const showsCoverage = answer !== "fail" || isVerbose;
 
   return joinParagraphs([
     answer === "pass" ? wrapText(headline, "", "") : formatVerdict(answer, headline),
@@ -49,14 +51,11 @@ export function formatTestOutput(
         formatFurtherFailure(failure, report),
         isVerbose ? formatRun(runs[i + 1]!) : [],
       ]),
-    showsCoverage ? formatCoverage({ ...coverage, Messages: messages }) : [],
+    formatTestSummary({ ...summary, search: { ...summary.search, "Messages sent": messages } }),
     [
-      ...formatSections(
-        showsCoverage ? {} : pick(coverage, ["Known", "Recovery", "Rejoin", "Adapter", "Earlier"]),
-      ),
       ...formatSections({ Checked: describeSearch(report) }),
       ...(page === undefined ? [] : [formatPath("Report", toPlainLine(page))]),
-      ...(file === undefined ? [] : [formatPath("Repeat", formatReplayCommand(file, command))]),
+      ...(file === undefined ? [] : [formatPath("Replay", formatReplayCommand(file, command))]),
     ],
   ]);
 }
@@ -64,13 +63,13 @@ export function formatTestOutput(
 /** Formats the table of a run, the options that the adapter chose for it, and the lines of its panic. */
 export function formatRun(run: SavedRun): string[] {
   const { setup, errorOutput = [], reason } = run;
-  // The headline has a panic of one line.
+  // The headline already quotes a panic that has only one line.
   const lines = errorOutput.length > 1 ? excerptLines(errorOutput, reason, maxErrorLines) : [];
   return joinParagraphs([
     formatRunTable(run),
     [
       ...formatSections({ Options: setup.note === undefined ? [] : [setup.note] }),
-      // The frames of a stack are paths, which must not be wrapped.
+      // Stack frames contain paths, which must not be wrapped.
       ...lines.map((line, i) => formatPath(i === 0 ? "Output" : "", line)),
     ],
   ]);
@@ -82,18 +81,6 @@ function formatFurtherFailure(failure: ReportedFailure, report: TestReport): str
   const file = failure.file === undefined ? [] : [formatPath("", toPlainLine(failure.file))];
   return [...formatSections({ Also: [text] }), ...file];
 }
-
-const coverageIndent = " ".repeat("  Not checked  ".length);
-
-const formatCoverage = (texts: Readonly<Record<string, readonly string[]>>): string[] =>
-  Object.entries(texts).flatMap(([label, own]) =>
-    own.flatMap((text, i) => {
-      const margin = i === 0 ? `  ${label}` : "";
-      // In a list, a wrapped line must not look like the next item.
-      const indent = own.length > 1 ? `${coverageIndent}  ` : coverageIndent;
-      return wrapText(text, margin.padEnd(coverageIndent.length), indent);
-    }),
-  );
 
 const describeMessages = ({ messages }: TestReport): string =>
   Object.entries(messages)

@@ -6,9 +6,9 @@ import { UsageError } from "#traces/util/usage-error.ts";
 /** What `--without` takes besides the adapter's `ops`, and what a screen calls it. */
 export const removableParts = {
   restart: "restarts",
-  late: "late and duplicated messages",
-  sweep: "the sweep",
-  random: "random runs",
+  late: "delayed and duplicated messages",
+  sweep: "systematic fault injection",
+  random: "random simulation",
 } as const;
 
 /** A library that is not told of a broken connection or a dead peer would be blamed for what follows. */

@@ -6,9 +6,10 @@ import { toPlainLine } from "#traces/util/escape.ts";
 import { listNamedProperties, listTestResults, type TestResult } from "./results.ts";
 import { formatRunTable } from "./run-table.ts";
 import type { ReplayReport, TestReport } from "./schema.ts";
+import { describeKnown } from "./summary/known-failures.ts";
+import { describeUnreachedGoal } from "./summary/not-reached.ts";
 import {
   describeFailure,
-  describeKnown,
   describeSearch,
   formatReplayCommand,
   stateTestHeadline,
@@ -19,11 +20,12 @@ const success = "none found";
 /** @param runs - The run of each of the report's failures. */
 export function formatTestJunit(report: TestReport, runs: readonly SavedRun[]): string {
   const [search, ...others] = listTestResults(report);
+  const unreachedGoals = report.unreachedGoals?.map(describeUnreachedGoal) ?? [];
   const results = [
     {
       ...search!,
       message: `UNKNOWN: ${stateTestHeadline(report)}`,
-      output: describeSearch(report).join(" "),
+      output: [describeSearch(report).join(" "), ...unreachedGoals].join("\n"),
     },
     ...others.map((result) => wordResult(result, report, runs)),
   ];

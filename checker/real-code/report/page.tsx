@@ -10,13 +10,13 @@ import { renderDocument, renderInteractivePage } from "#traces/render/html/page.
 import { endSentence, formatCountWithNoun } from "#traces/util/format.ts";
 import { quorateVersion } from "#traces/util/version.ts";
 import type { ReportedFailure, TestReport } from "./schema.ts";
+import { listSummarySections } from "./summary/summary.ts";
 import { recheckRun } from "./timeline/involved-members.ts";
 import { Definitions, TestViewer, type ShownFailure } from "./viewer.tsx";
 import {
   describeFailure,
   describeSearch,
   formatReplayCommand,
-  listCoverage,
   stateTestHeadline,
 } from "./wording.ts";
 
@@ -27,7 +27,7 @@ export function renderTestPage(report: TestReport, runs: readonly SavedRun[]): P
     report.answer === "pass" ? headline : `${report.answer.toUpperCase()} · ${headline}`;
   const coverage = {
     Checked: [...describeSearch(report), describeOrigin(report)],
-    ...listCoverage(report),
+    ...listSummarySections(report),
   };
 
   if (runs.length > 0) {

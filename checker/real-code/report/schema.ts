@@ -43,18 +43,32 @@ const failureSchema = strictObject({
 });
 export type ReportedFailure = InferReadonly<typeof failureSchema>;
 
-/** A point is one way in which a fault can strike at a moment. Only those that some run has passed are known. */
-const sweptScenarioSchema = strictObject({
+/** What systematic fault injection did with one scenario. */
+const injectionScenarioSchema = strictObject({
   name: Type.String(),
   runs: Type.Optional(countSchema),
-  /** Whether it has reached its goal in some run. */
+  /** Whether some run reached all of the scenario's goals. */
   cameAbout: Type.Boolean(),
-  /** The numbers of voters with which it has come about. */
+  /** The numbers of voters with which some run did. */
   sizes: Type.Optional(Type.Array(countSchema)),
+  /** The number of injection points: the steps at which a fault can be injected. */
   moments: countSchema,
+  /** The number of cases found so far. A case is one fault on one member at one injection point. */
   points: countSchema,
+  /** The number of cases that were tried. */
   tried: countSchema,
 });
+
+/** The first line of a scenario script that no run with this number of voters got past. */
+const unreachedGoalSchema = strictObject({
+  file: Type.String(),
+  line: countSchema,
+  step: Type.String(),
+  voters: countSchema,
+  /** The number of runs that took the step, and missed its goal. */
+  attempts: countSchema,
+});
+export type UnreachedGoal = InferReadonly<typeof unreachedGoalSchema>;
 
 export const testReportSchema = createDocumentSchema(
   "quorate-test-report",
@@ -107,12 +121,20 @@ export const testReportSchema = createDocumentSchema(
     hasIdleRestarts: Type.Optional(Type.Boolean()),
     /** The risky situations that this adapter could show, and how often each has come about. */
     situations: Type.Array(strictObject({ name: Type.String(), count: countSchema })),
-    /** Its `runs` are some of the above. The others were random. */
+    /** How often each scripted action, such as electing a chosen member, reached its goal. */
+    actions: Type.Optional(
+      Type.Array(
+        strictObject({ name: Type.String(), attempts: countSchema, successes: countSchema }),
+      ),
+    ),
+    /** Present with `--scenario`. Unless it is empty, the answer is not "pass". */
+    unreachedGoals: Type.Optional(Type.Array(unreachedGoalSchema)),
+    /** Systematic fault injection. Its runs are included in `runs`, and the others were random. */
     sweep: Type.Optional(
       strictObject({
         runs: countSchema,
         faults: textsSchema,
-        scenarios: Type.Array(sweptScenarioSchema),
+        scenarios: Type.Array(injectionScenarioSchema),
       }),
     ),
     /** The number of messages of each type that were sent. */

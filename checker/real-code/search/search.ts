@@ -29,6 +29,7 @@ import {
   SystematicInjection,
   type InjectionCoverage,
 } from "#checker/real-code/injection/systematic-injection.ts";
+import type { UnreachedGoal } from "#checker/real-code/report/schema.ts";
 import { isConfirmed } from "#checker/verdict/real-code.ts";
 import { LimitReachedError, type StopReason } from "#checker/core/explore/limits.ts";
 import { Random } from "#checker/core/random.ts";
@@ -53,6 +54,8 @@ export interface SearchOptions extends AdapterOptions, FailureOptions {
   readonly jobs: number;
   /** The sizes of the clusters, in place of the adapter's. Those clusters have no spares. */
   readonly members?: readonly number[] | undefined;
+  /** With `members`, the number of standby members that each cluster has besides its voters. */
+  readonly standby?: number | undefined;
   readonly skip: readonly PropertyName[];
   readonly without: readonly SearchFeature[];
   readonly maxRounds?: number | undefined;
@@ -80,6 +83,7 @@ export interface TestOutcome {
   readonly earlyEnd: EarlyEnd | null;
   readonly statistics: Statistics;
   readonly sweep?: InjectionCoverage;
+  readonly unreachedGoals?: readonly UnreachedGoal[];
   readonly failures: FailureList["failures"];
   readonly known: FailureList["known"];
   /** Whether a limit has cut recoveries short, and not even the oldest could be finished. */

@@ -44,6 +44,7 @@ export class Statistics {
   };
   /** How often each of `riskySituations` has come about. */
   readonly situations = riskySituations.map(() => 0);
+  readonly actions = new Map<string, { attempts: number; successes: number }>();
   /** The commands to restart a leader, with or without an effect. */
   #leaderRestarts = 0;
   readonly recoveries = { runs: 0, elections: 0, ticks: 0, stuck: 0, abandoned: 0 };

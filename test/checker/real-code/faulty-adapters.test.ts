@@ -189,7 +189,7 @@ slowTest("a failure that never comes back is unknown", async (context) => {
 
 slowTest("an adapter that ignores the seeds is searched all the same, and told", async () => {
   const { code, out } = await testToy("--steps 5000", ["unseeded"]);
-  expect(unwrap(out)).toMatch(/Adapter not deterministic: \d of \d repeated runs went differently/);
+  expect(unwrap(out)).toMatch(/The adapter is not deterministic: \d of \d replayed runs diverged/);
   expect(code).toBe(0);
 });
 

@@ -222,17 +222,17 @@ slowTest(
     );
     expect(code).toBe(0);
     expect(unwrap(out)).toMatch(
-      / [\d,]+ \(\d+%\) of the [\d,]+ ways seen so far for one of 7 faults/,
+      /which tried [\d,]+ of the [\d,]+ cases found so far \(\d+%\)\. The cases apply \d+ kinds of fault/,
     );
     expect(unwrap(out)).toMatch(
-      /Never the scenarios .*"catching up by snapshot".* a snapshot that arrives/,
+      /Not reached - The scenarios .*"catching up by snapshot".* A snapshot that arrives/,
     );
     const missed = injectionScenarios.filter(({ name }) => unwrap(out).includes(`"${name}"`));
     expect(unwrap(out)).toContain(
-      `moments of ${injectionScenarios.length - missed.length} scenarios`,
+      `injection points in ${injectionScenarios.length - missed.length} scenarios`,
     );
     expect(unwrap(out)).toMatch(
-      /Not checked snapshots, which no answer has shown after \d+ requests/,
+      /Not checked - snapshots, which no response showed after \d+ requests/,
     );
     expect(unwrap(out)).not.toMatch(/\d snapshots?|holds/);
   },
@@ -243,17 +243,17 @@ slowTest("the screen says which sizes were swept, and why a scenario was not", a
     unwrap((await testAdapter(options, textbookCommand("plain", ...switches))).out);
 
   const alone = await screenOf("--steps 6000 --members 1");
-  expect(alone).toMatch(/moments of \d+ scenarios with 1 voter /);
+  expect(alone).toMatch(/in \d+ scenarios, with 1 voter\./);
   expect(alone).toMatch(/membership changes.* transfers, because --members allows only one member/);
   expect(alone).not.toMatch(/a new leader while|overwritten|a snapshot that arrives/);
   expect(await screenOf("--steps 1500")).toMatch(
-    /Never the scenarios .* others, for which no steps were left/,
+    /The scenarios .* others \(the search ended first\)/,
   );
   expect(await screenOf("--steps 1500 --without random")).toMatch(
-    /Not checked snapshots.* learners.*, which the search has not got to/,
+    /Not checked - snapshots.* learners.*, which the search did not request before it ended/,
   );
   expect(await screenOf("--steps 20000", "ignoresCompact")).toMatch(
-    /with 1 to 5 voters .*"catching up by snapshot".*, in \d+ runs that tried/,
+    /with 1 to 5 voters.*"catching up by snapshot".* \(\d+ attempts\)/,
   );
 });
 
@@ -285,10 +285,12 @@ test("the benchmark has a bug for each fault", () => {
 });
 
 test.for([
-  ["sweep", "the sweep", "Swept"],
-  ["random", "random runs", "At random"],
+  ["sweep", "systematic fault injection", "Fault injection"],
+  ["random", "random simulation", "Random simulation"],
 ])("--without %s leaves the steps to the other half", async ([name, words, label]) => {
   const { out } = await testAdapter(`--steps 2000 --without ${name}`, toyCommand());
-  expect(unwrap(out)).toContain(`${words}, which you left out`);
-  expect(["Swept", "At random"].filter((each) => !out.includes(each))).toStrictEqual([label]);
+  expect(unwrap(out)).toContain(`${words}, which you disabled`);
+  expect(
+    ["Fault injection", "Random simulation"].filter((each) => !out.includes(each)),
+  ).toStrictEqual([label]);
 });

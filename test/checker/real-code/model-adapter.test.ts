@@ -56,8 +56,8 @@ slowTest("a clean run names the recovery that the adapter has excused", async ()
   const options = "--json --quiet --no-out --jobs 1 --steps 1000".split(" ");
   const { out } = await runWithoutDefaults("test", ...options, "--", ...adapter, "etcd-3.6");
   expect((JSON.parse(out) as TestReport).notChecked).toContainEqual({
-    names: ["recovery after one of two voters has removed itself"],
-    reason: 'which "limits" excuses',
+    names: ["recovery after one of two voters removes itself"],
+    reason: 'which the adapter declares as a known limitation ("two-voters" in its "limits")',
   });
 });
 

@@ -93,7 +93,7 @@ slowTest("--skip shows what lies behind a property, and says that it was left ou
   expect(report.failures[0]!.property).toBe("StateMachineSafety");
   expect(report.notChecked).toContainEqual({
     names: ["AppliedNeverShrinks", "LeaderCompleteness", "CommittedOnMajority"],
-    reason: "which you left out",
+    reason: "which you disabled",
   });
 });
 

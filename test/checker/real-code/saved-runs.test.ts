@@ -174,11 +174,11 @@ slowTest(
 test("a clean screen says what was exercised and what was not checked, and never that anything holds", async () => {
   const { out } = await testToy("--steps 3000", ["minimal"]);
   expect(unwrap(out)).toMatch(
-    /^No violation found in 3,000 steps of .* Exercised \d+ elections, \d+ writes/,
+    /^No violation found in .* after 3,000 steps\..* Coverage \d+ elections won .*\d+ writes applied/,
   );
   expect(unwrap(out)).toContain(
-    "snapshots, reads, membership changes, learners, transfers, stalled disks and pending jobs, which the adapter does not list",
+    "snapshots, reads, membership changes, learners, leadership transfers, disk stalls and background jobs, which the adapter does not list",
   );
-  expect(unwrap(out)).toMatch(/ElectionSafety, .* because no answer has "term"/);
+  expect(unwrap(out)).toMatch(/ElectionSafety, .* because no response has "term"/);
   expect(out).not.toMatch(/holds|PASS/);
 });

@@ -19,6 +19,7 @@ export const neededBy: Readonly<Partial<Record<SearchFeature, string>>> = {
   "random/rare": "old-snapshot-restored",
   "random/straggler": "transfer-skips-log-check",
   "random/usurp": "read-any-ack",
+  "sweep/cut off": "read-any-ack",
   "sweep/failed job": "ignoresWriteError",
   "sweep/lost write": "first-entry-counted-early-a9f696a91",
   "sweep/read": "read-any-ack",
