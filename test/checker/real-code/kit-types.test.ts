@@ -1,0 +1,35 @@
+/**
+ * Keeps the kits' protocol types in step with the schema. After a change to the protocol, regenerate them:
+ *
+ *     npm test -- kit-types -u
+ */
+
+import { join } from "node:path";
+
+import { format } from "prettier";
+import { expect, test } from "vitest";
+
+import { repositoryRoot } from "#test/support/repository.ts";
+import {
+  printJava,
+  printPython,
+  printRust,
+  printTypeScript,
+} from "#test/tools/kits/print-types.ts";
+import { listProtocolTypes } from "#test/tools/kits/protocol-types.ts";
+
+const adapters = join(repositoryRoot, "checker/examples/adapters");
+const types = listProtocolTypes();
+
+test.for([
+  ["openraft/src/kit/protocol.rs", printRust],
+  ["java/src/main/java/quorate/kit/Protocol.java", printJava],
+  ["python/kit_protocol.py", printPython],
+] as const)("%s is current", async ([path, print]) => {
+  await expect(print(types)).toMatchFileSnapshot(join(adapters, path));
+});
+
+test("typescript/kit-protocol.mts is current", async () => {
+  const code = await format(printTypeScript(types), { parser: "typescript", printWidth: 100 });
+  await expect(code).toMatchFileSnapshot(join(adapters, "typescript/kit-protocol.mts"));
+});
