@@ -220,4 +220,26 @@ export const openraftBugs = {
     }
     tracing::debug!("after updating progress`,
   ],
+  // A read waits for the index of the leader's first entry. If that entry is lost, only further writes release the read.
+  "read-waits-for-lost-index-665f2287f": [
+    "src/raft/linearizable_read/linearizer.rs",
+    "let res = raft.inner.wait(timeout).ge(",
+    `let res = if ON {
+      raft.inner.wait(timeout).applied_index_at_least(expected.map(|id| id.index()), "read").await
+    } else { raft.inner.wait(timeout).ge(`,
+    '"Linearizer::try_await_ready").await;',
+    '"Linearizer::try_await_ready").await };',
+  ],
+  // With pipelined appends, the reply to an old append confirms the leadership for a later read.
+  "old-reply-confirms-read-0240eca59": [
+    "src/replication/inflight_append_queue.rs",
+    "while let Some(first) = self.queue.front() {\n            if matching < &first.last_log_id {",
+    `if ON {
+      let mut time = None;
+      while self.queue.front().is_some_and(|sent| &sent.last_log_id <= matching) {
+        time = self.queue.pop_front().map(|sent| sent.sending_time);
+      }
+      return self.queue.front().filter(|sent| &sent.prev_log_id < matching).map(|sent| sent.sending_time).or(time);
+    } $&`,
+  ],
 } satisfies Record<string, BugEdit>;

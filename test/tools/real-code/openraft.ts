@@ -1,38 +1,55 @@
-/** Builds the adapter for openraft on a copy of that crate, in which the variable BUG can undo a public fix. */
+/**
+ * Builds the adapter for openraft against a copy of that crate with planted bugs. For example,
+ * `BUG=leader-resumes-401ea02d3 ./openraft-adapter` runs openraft without the fix 401ea02d3.
+ * Without `BUG`, the program behaves like the release.
+ */
 
 import { execFileSync } from "node:child_process";
-import { cpSync } from "node:fs";
+import { appendFileSync, cpSync } from "node:fs";
 import { dirname, join } from "node:path";
 
 import { repositoryRoot } from "#test/support/repository.ts";
 import { openraftBugs } from "./openraft-bugs.ts";
 import { plantBugs } from "./plant.ts";
 
-/** A build takes minutes, so its dependencies are kept. */
-const targetDirectory = join(repositoryRoot, "node_modules/.cache/cargo");
+export const openraftExample = join(repositoryRoot, "checker/examples/adapters/openraft");
+
+/** A full build takes minutes, so all builds share their compiled dependencies. */
+const targetDirectory =
+  process.env["CARGO_TARGET_DIR"] ?? join(repositoryRoot, "node_modules/.cache/cargo");
+
+const bugVariable = `
+static BUG: std::sync::LazyLock<String> = std::sync::LazyLock::new(|| std::env::var("BUG").unwrap_or_default());
+`;
+
+/** Builds the adapter in `directory`, and returns the path of the program. */
+export function buildOpenraftAdapter(directory: string): string {
+  const source = join(directory, "adapter");
+  const library = join(directory, "openraft");
+  cpSync(openraftExample, source, { recursive: true });
+  cpSync(findLibrarySource(source), library, { recursive: true });
+
+  appendFileSync(join(library, "src/lib.rs"), bugVariable);
+  plantBugs(library, openraftBugs, (name) => `crate::BUG.as_str().eq("${name}")`);
+
+  runCargo(source, "build", "--config", `patch.crates-io.openraft.path=${JSON.stringify(library)}`);
+  const program = join(directory, "openraft-adapter");
+  cpSync(join(targetDirectory, "debug/adapter"), program);
+  return program;
+}
+
+/** Returns the directory into which Cargo has downloaded openraft. */
+function findLibrarySource(project: string): string {
+  const { packages } = JSON.parse(
+    runCargo(project, "metadata", "--locked", "--format-version=1"),
+  ) as { packages: { name: string; manifest_path: string }[] };
+  return dirname(packages.find(({ name }) => name === "openraft")!.manifest_path);
+}
 
 export const runCargo = (cwd: string, ...args: readonly string[]): string =>
   execFileSync("cargo", ["--quiet", ...args], {
     cwd,
     encoding: "utf8",
-    env: { CARGO_TARGET_DIR: targetDirectory, ...process.env },
+    env: { ...process.env, CARGO_TARGET_DIR: targetDirectory },
     maxBuffer: Infinity,
   });
-
-/** Returns the path of the program, which it puts into `directory`. Without BUG, it has the library as released. */
-export function buildOpenraftAdapter(directory: string): string {
-  const [source, copy] = [join(directory, "adapter"), join(directory, "openraft")];
-  cpSync(join(repositoryRoot, "checker/examples/adapters/openraft"), source, { recursive: true });
-  const { packages, target_directory } = JSON.parse(
-    runCargo(source, "metadata", "--locked", "--format-version=1"),
-  ) as { packages: { name: string; manifest_path: string }[]; target_directory: string };
-  const { manifest_path } = packages.find(({ name }) => name === "openraft")!;
-  cpSync(dirname(manifest_path), copy, { recursive: true });
-  plantBugs(copy, openraftBugs, (name) => `std::env::var("BUG").is_ok_and(|on| on == "${name}")`);
-
-  const patch = `patch.crates-io.openraft.path=${JSON.stringify(copy)}`;
-  runCargo(source, "build", "--config", patch);
-  const program = join(directory, "openraft-adapter");
-  cpSync(join(target_directory, "debug/adapter"), program);
-  return program;
-}

@@ -45,7 +45,8 @@ impl Member for Server {
     type Disk = Arc<Mutex<Disk>>;
 
     const TICK: Duration = Duration::from_millis(50);
-    const OPTIONS: &[&str] = &["pre-vote", "small-limits", "saves-commit", "machine-on-disk"];
+    const OPTIONS: &[&str] =
+        &["pre-vote", "small-limits", "saves-commit", "machine-on-disk", "pipeline"];
 
     fn hello() -> Value {
         json!({
@@ -53,6 +54,7 @@ impl Member for Server {
             // The lease, the timeout, and the delay after seeing a longer log: 4 + 4 + 8 ticks.
             "electionTicks": 16,
             "network": "once",
+            "answers": ["read"],
             "ops": ["read", "compact", "add", "addLearner", "remove", "transfer", "stall", "finish"],
         })
     }
@@ -81,7 +83,11 @@ impl Member for Server {
             let mut disk = store.lock();
             disk.machine = disk.snapshot.clone();
         }
-        let network = Network { host: host.clone(), peer: 0 };
+        let network = Network {
+            host: host.clone(),
+            peer: 0,
+            is_pipelined: setup.options.contains("pipeline"),
+        };
         let raft = Raft::new(host.id, config, network, store.clone(), store.clone());
         let raft = Runtime::scope(kit::seed(), raft).await.expect("the member does not start");
         Self { raft, store, host }
