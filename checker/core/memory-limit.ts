@@ -45,5 +45,5 @@ export function collectGarbage(): void {
   runInNewContext("gc(); gc()");
 }
 
-/** About what one thread needs for a plain check of a module. */
+/** About what one thread needs for a default check of a module. */
 export const threadMb = 400;

@@ -14,7 +14,7 @@ import { unwrapOrThrowUsageError, UsageError } from "#traces/util/usage-error.ts
 import { stringSchema, toVariant } from "./arguments.ts";
 import { verifyAndExportTrace } from "./export-trace.ts";
 
-/** The trace of a rollout may need two modules. */
+/** The trace of a rolling upgrade may need two modules. */
 type Modules = string | VariantModule | readonly (string | VariantModule)[];
 
 /** Validates a trace, and loads its variant module if one is given. */

@@ -26,7 +26,7 @@ import { UsageError, unwrapOrThrowUsageError } from "#traces/util/usage-error.ts
 export const createVariantOption = (): Option =>
   new Option(
     "--variant <file>",
-    "the variant module with which the trace was recorded; a rollout may need two",
+    "the variant module with which the trace was recorded; a rolling upgrade may need two",
   ).argParser((file, earlier: readonly string[] = []) => [...earlier, file]);
 
 /** The user's code that a trace needs. */

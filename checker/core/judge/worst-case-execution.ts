@@ -23,7 +23,7 @@ export function judgeWorstCase(
   const excludesCollisions =
     assumesFairTimeouts(setup.searchConfig.network) && countsCollisions(property);
   if (excludesCollisions && path.steps.some((step) => isCollision(step, cluster)))
-    return refute("timeouts collide in it, and the worst case is stated for no collision");
+    return refute("it has concurrent elections, which the stated worst case excludes");
 
   const count =
     property.expectation === "boundedCount"

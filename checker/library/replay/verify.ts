@@ -83,7 +83,7 @@ const mergesStates = ({
 }: Trace): boolean =>
   ["lasso", "deadlock", "witness"].includes(claim.kind) && (abstraction !== "none" || symmetry);
 
-/** Tests whether a trace needs the module of a variant. That of a rollout may need two. */
+/** Tests whether a trace needs the module of a variant. That of a rolling upgrade may need two. */
 export const usesModule = (
   { rules, rollout }: Trace,
   { rules: { module } }: RaftVariant,
@@ -99,7 +99,7 @@ export function assertTraceUsesVariantModule(trace: Trace, variant: RaftVariant)
     if (usesModule(trace, variant) || [from, to].some((end) => hasOnlyRulesOf(end, variant)))
       return;
     throw new UsageError(
-      `--variant: ${name} is no module of the rollout from ${from.name} to ${to.name}. Specify each of those that is a module, as it was when the trace was recorded.`,
+      `--variant: ${name} is no module of the rolling upgrade from ${from.name} to ${to.name}. Specify each of those that is a module, as it was when the trace was recorded.`,
     );
   }
 

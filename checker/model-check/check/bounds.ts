@@ -1,7 +1,7 @@
 /**
  * Says within which bounds a result is valid. They are data, and one table puts them into words:
  *
- *     { members: [3], delay: "sync" }     3 members; instant messages
+ *     { members: [3], delay: "sync" }     3 members; zero message delay
  */
 
 import { compact, uniq } from "es-toolkit";
@@ -21,7 +21,7 @@ const phrases = {
   timeouts: (ticks: readonly number[]) =>
     `timeouts of ${formatList(ticks.map(String), "or")} ticks`,
   delay(delay: NetworkModel["delay"], tickMs?: number) {
-    if (delay === "sync") return "instant messages";
+    if (delay === "sync") return "zero message delay";
     if (delay === 0) return "messages that arrive before their receiver's next tick";
     return delay === "async" ? "any delay" : `a delay of up to ${formatTicks(delay, tickMs)}`;
   },

@@ -83,7 +83,7 @@ export const searchKinds = [
   // The proofs of safety, and of a stable leader
   "anyNetwork",
   "anyState",
-  // The plain check of a rollout's new variant
+  // The default check of a rollout's new variant
   "alone",
   // The code of a change that no search has run, or a known bug that none has found
   "wholeCheck",

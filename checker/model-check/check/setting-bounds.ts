@@ -54,7 +54,7 @@ const ofNetwork: BoundsBySetting<NetworkModel> = {
   fairTimeouts: (network) =>
     assume(
       assumesFairTimeouts(network) && `for liveness, ${fairTimeouts}`,
-      network.fairTimeouts === false && "timeouts may collide forever",
+      network.fairTimeouts === false && "elections may overlap forever",
     ),
 };
 
@@ -85,7 +85,7 @@ const ofScenario: BoundsBySetting<Scenario> = {
   budgets: describeBudgets,
   targets: describeTargets,
   sparesLeaders: ({ sparesLeaders }) =>
-    assume(sparesLeaders && "no fault strikes a connected leader or candidate"),
+    assume(sparesLeaders && "no fault affects a connected leader or candidate"),
   unlimitedFaults({ unlimitedFaults, flappingLinks, pauseTicks }) {
     const ofMembers = pauseTicks === undefined ? "partitions" : "stalls";
     return { recurring: unlimitedFaults && (flappingLinks ? "link failures" : ofMembers) };

@@ -48,7 +48,7 @@ export function findSkipReason(
 
 /**
  * Whoever upgrades from etcd 3.3 to 3.4 must skip the livelock that both have after a fault. A rolling restart
- * causes no fault, so the elections of those restarts may still have a worst case, and a healthy mixture must
+ * causes no fault, so the elections of those restarts may still have a worst case, and a healthy mixed-version cluster must
  * still commit a write. If they livelock too, the result is skipped afterwards (see ../answer/decide-verdict.ts).
  */
 function outlastsPremise({ setup, progressOptions }: Search, property: Property): boolean {

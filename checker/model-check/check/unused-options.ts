@@ -34,14 +34,14 @@ export function rejectUnusedOptions(
   { tasks, asked, omitted }: Planned,
 ): void {
   const { variant, options, named, label, customProperties } = question;
-  // A rollout's tasks include the plain check of its new variant, which may have more invariants.
+  // A rollout's tasks include the default check of its new variant, which may have more invariants.
   const lookUp = (names: readonly string[]) =>
     findProperties(names, variant.rollout?.to ?? variant, customProperties);
   const isOneScenario = isAboutOneScenario(question);
 
   if (options.quick && (isOneScenario || named.length > 0 || variant.base === undefined))
     throw new UsageError(
-      "--quick applies only to the whole check of a module, a JSON variant, a mutant or a rollout, and not with --property or one scenario.",
+      "--quick applies only to the whole check of a module, a JSON variant, a mutant or a rolling upgrade, and not with --property or one scenario.",
     );
 
   const ofSuite = lookUp(named).find(({ kind }) => kind === "recovery" || kind === "comparison");

@@ -24,7 +24,7 @@ export function buildRollout(from: RaftVariant, to: RaftVariant): RaftVariant {
   };
   return loadVariant({
     name: `${rollout.from.name}-to-${to.name}`,
-    description: `the rollout from ${rollout.from.name} to ${to.name}`,
+    description: `the rolling upgrade from ${rollout.from.name} to ${to.name}`,
     rules: joinRules(rollout),
     // The searches then leave out what the model lacks of an early release.
     release: selectEarlier(from.release, to.release),
@@ -34,7 +34,7 @@ export function buildRollout(from: RaftVariant, to: RaftVariant): RaftVariant {
 }
 
 const mixedTimersAdvice =
-  "A rollout cannot change timers. To check a mixture of them, leave out --from and give some members their own, as in --election-timeout 5s --set mn-1.election-timeout=1s";
+  "A rolling upgrade cannot change timers. To check a mix of timers, leave out --from and give some members their own, as in --election-timeout 5s --set mn-1.election-timeout=1s";
 
 /**
  * The model reads these rules of the server outside a member's step, where it does not know its version. So all
@@ -52,7 +52,7 @@ function findProblem(from: RaftVariant, to: RaftVariant): string | null {
 
   const habits = differing.flatMap((name) => sharedRules[name] ?? []);
   if (habits.length === differing.length && from.rules.module === to.rules.module)
-    return `the variants differ only in how members ${formatList(habits)}, which a rollout cannot mix. Check each by itself`;
+    return `the variants differ only in how members ${formatList(habits)}, which a rolling upgrade cannot mix. Check each by itself`;
 
   // A module may rely on that rule, as a lease does, and would be blamed for what the other variant's causes.
   if (differing.includes("restartTicks") && (from.rules.module ?? to.rules.module) !== undefined)
@@ -60,7 +60,7 @@ function findProblem(from: RaftVariant, to: RaftVariant): string | null {
 
   const withDisk = [from, to].find(({ rules }) => mayLoseWrites(rules));
   if (withDisk !== undefined)
-    return `a rollout has no power losses, so it cannot model the storage or fsync of ${withDisk.name}. Check that variant by itself, and the rollout without that setting`;
+    return `a rolling upgrade has no power losses, so it cannot model the storage or fsync of ${withDisk.name}. Check that variant by itself, and the upgrade without that setting`;
 
   const changesMembershipRules =
     differing.includes("changeCounts") ||
@@ -75,7 +75,7 @@ function findProblem(from: RaftVariant, to: RaftVariant): string | null {
   if (input !== undefined)
     return `the variants declare the input ${input} differently. Give it another name in one of them`;
   if (versionField in { ...old?.own, ...next?.own })
-    return `a rollout needs the field own.${versionField} for itself. Give the module's another name`;
+    return `a rolling upgrade needs the field own.${versionField} for itself. Give the module's another name`;
   return null;
 }
 

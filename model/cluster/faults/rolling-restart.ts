@@ -24,7 +24,7 @@ const { byOperator, stopsLeader, earlyTimeout, resignation, stepDown, tickOfPair
 /**
  * Lets a cluster's crashes and transfers occur only when a rolling restart would cause them.
  *
- * A scenario with a transfer is about the healthy mixture that the operator leaves. So that request is the
+ * A scenario with a transfer is about the healthy mixed-version cluster that the operator leaves. So that request is the
  * operator's last act, and only later step-downs count. The way there is kept short: only the first restart
  * may be the leader's, and timeouts are as long as possible while a leader runs.
  */
@@ -66,7 +66,7 @@ export function withRollingRestart(
   const labeled = mapTransitions(cluster, (transition, member) => {
     const ofPair = isPair && transition.kind === "tick" ? tickOfPair : 0;
     const edgeLabels = transition.edgeLabels | labelAction(transition.action, member) | ofPair;
-    // All members of a healthy mixture run, so its leader has no reason to resign. That is a step-down too.
+    // All members of a healthy mixed-version cluster run, so its leader has no reason to resign. That is a step-down too.
     if (budgets.transfers && edgeLabels & resignation)
       return { ...extendEffect(transition, { stepDowns: 1 }), edgeLabels: edgeLabels | stepDown };
     return { ...transition, edgeLabels };

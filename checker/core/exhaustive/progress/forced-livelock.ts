@@ -61,8 +61,10 @@ export function confirmForcedLivelock(
     );
   // This search follows the entries in the leader's log, but not the write of a waiting client.
   if (answer === "undecided" || submitsWrite(property))
-    return doubt("a search could not tell whether random timeouts end the cycle's collisions");
-  return refute("the cycle needs endless collisions, which random timeouts end");
+    return doubt(
+      "a search could not tell whether random timeouts end the cycle's concurrent elections",
+    );
+  return refute("the cycle needs elections to overlap forever, which random timeouts end");
 }
 
 function searchForcedViolation(

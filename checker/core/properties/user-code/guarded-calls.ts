@@ -80,7 +80,9 @@ export class GuardedCalls {
     if (variable)
       throw this.#createError(`the top-level variable "${variable}" has changed. ${rule}`);
     if (describeValue(repeated) !== describeValue(result))
-      throw this.#createError(`${functionName} gave two answers for one state. ${rule}`);
+      throw this.#createError(
+        `${functionName} returned two different results for one state. ${rule}`,
+      );
   }
 
   #call(functionName: string, call: () => unknown): unknown {

@@ -43,7 +43,7 @@ export function RecoveryPlot({ rows, mark }: RecoveryPlotProps) {
       <p class="bounds">
         A curve ends where only {tailEndRuns} simulated runs are left, so longer outages are not
         ruled out. Messages take about {latencies.join(" or ")} ms. Votes can therefore split, and a
-        run can need more rounds than the worst case with instant messages.
+        run can need more rounds than the worst case with zero message delay.
       </p>
     </section>
   );

@@ -1,7 +1,7 @@
 /**
  * Words the comparison of a change with its base:
  *
- *     Beside its base  worse  if the leader crashes, a write takes 3.3 s instead of 2.1 s (simulated
+ *     Versus its base  worse  if the leader crashes, a write takes 3.3 s instead of 2.1 s (simulated
  *                             means, a latency of 100 ms, 3 members). Better: if …
  */
 

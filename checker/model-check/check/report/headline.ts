@@ -74,7 +74,7 @@ export function formatHeadline(row: Row): string {
     describeUntestedPart([row]) + describeUnsupported(row) + warnOfInstantMessages([row]) + skipped;
   if (rollout === undefined)
     return `${subject}: no violation${properties} found${extent}.${caveats}`;
-  const way = rename(`on the way from ${rollout.from.name} to ${rollout.to.name}`);
+  const way = rename(`in the rolling upgrade from ${rollout.from.name} to ${rollout.to.name}`);
   return `No violation${properties} found ${way}${extent}.${caveats}`;
 }
 
@@ -90,7 +90,7 @@ export function describeBaseFailure({ baseFailure, question }: Row, culprit: Res
 /** A change that fails elsewhere may still have done what it was meant to. An unsafe one is of no use. */
 function describeCure(row: Row, culprit: Result): string {
   if (!curesLivelock(row) || isInTable(culprit.search) || isAboutSafety(culprit)) return "";
-  return ` In rejoin, ${row.question.variant.name} does cure the livelock of its base.`;
+  return ` In rejoin, ${row.question.variant.name} does fix the livelock of its base.`;
 }
 
 /** The line "Undecided" says which part. */
@@ -117,7 +117,7 @@ function describeUnsupported({ question }: Row): string {
   const onlyOfOld = difference(listUnsupported(rules), ofNew);
   return (
     describeDeclaration(rollout.to.name, ofNew, "") +
-    describeDeclaration(rollout.from.name, onlyOfOld, " in a mixture")
+    describeDeclaration(rollout.from.name, onlyOfOld, " during the upgrade")
   );
 }
 
@@ -246,7 +246,7 @@ function describeOutcome(culprit: Result | undefined): string {
   if (verdict === "violated") return `violates ${property}`;
   if (cause === "suspicion") return `may violate ${property}`;
   if (property === codeCoverage) return "has a change that was not tested";
-  if (verdict === "vacuous") return `never puts ${property} to the test`;
+  if (verdict === "vacuous") return `never exercises ${property}`;
   return `leaves ${isAboutSafety(culprit) ? "safety" : property} undecided`;
 }
 
@@ -289,9 +289,9 @@ function warnOfInstantMessages(rows: readonly Row[]): string {
   const ofUser = results.filter(({ property }) => !findProperty(property));
   // The suite also tests a module's own invariants in searches that have delays.
   if (areInstant(ofUser))
-    return " Messages were instant, so elections never overlapped. To let them, use --delay 1.";
+    return " Messages had zero delay, so elections never overlapped. To let them overlap, use --delay 1.";
   const limits = results.filter(({ property }) => findProgressProperty(property)?.getLimit);
-  return areInstant(limits) ? " The time limit assumes instant messages." : "";
+  return areInstant(limits) ? " The time limit assumes zero message delay." : "";
 }
 
 const areInstant = (results: readonly Result[]): boolean =>

@@ -219,7 +219,7 @@ function describeConditions(result: Result): string {
   if (bounds === undefined) return "";
   return compact([
     formatBounds(bounds),
-    worstCase?.withoutCollisions && "the count applies only if no timeouts collide",
+    worstCase?.withoutCollisions && "the count applies only if elections do not overlap",
     assumes && `if ${assumes.join(", and if ")}, which was only tested`,
     missesChange(result) && "the change never ran",
   ]).join("; ");

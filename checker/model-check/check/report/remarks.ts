@@ -49,7 +49,7 @@ export function describeScenarioBounds(rows: readonly Row[]): string[] {
   const results = rows
     .flatMap(listScenarioResults)
     .filter(({ bounds, verdict }) => bounds && verdict !== "not checked")
-    // A violation with instant messages is one with a delay too, and narrows nothing that holds.
+    // A violation with zero message delay is one with a delay too, and narrows nothing that holds.
     .filter(({ search }) => !search.id.endsWith(instantSuffix));
   const searched = results.filter(({ method }) => method !== "simulation");
   if (results.length === 0) return [];
@@ -117,7 +117,7 @@ function withMessageTimes(text: string, results: readonly Result[], isAsked: boo
 
   if (worst.some((each) => each.bounds!.delay === "sync" && (isAsked || isWorstTime(each)))) {
     const simulation = ` The simulation has ${latencies.includes(0) ? "" : "both, with "}${latency}.`;
-    const omission = "Instant messages leave out travel time and split votes.";
+    const omission = "Zero message delay leaves out travel time and split votes.";
     lines.push(latencies.length === 0 ? omission : omission + simulation);
   } else if (latencies.length > 0) lines[0] += ` Times are simulated, with ${latency}.`;
   return lines;
@@ -211,7 +211,7 @@ export function explainAssumptionMarker(results: readonly Result[]): string | nu
   const sentences = assumptions.map(
     (each, i) => `${i === 0 ? "Assumes" : "Also assumes"} that ${each}.`,
   );
-  return `* ${sentences.join(" ")} That was tested on samples, which can miss a rare value.`;
+  return `* ${sentences.join(" ")} That was tested on a sample of steps, which can miss a rare value.`;
 }
 
 /** Returns the sentences about one row that neither the first line nor the table has. */

@@ -134,7 +134,7 @@ const rowSummarySchema = strictObject({
   /** Experimental. What was not tried because a module declares that it lacks it. */
   unsupported: optional(Type.Array(stringEnum(...optionalFeatures))),
   /**
-   * Experimental, with `--from`. `failsAlone` says whether the culprit is a violation in the plain check of the
+   * Experimental, with `--from`. `failsAlone` says whether the culprit is a violation in the default check of the
    * new variant, and `needsNoUpgrade` whether all members stay old in the culprit's execution.
    */
   rollout: optional(

@@ -50,7 +50,7 @@ const lines: Record<
     "Random searches",
     (results) => describeSample(results, "steps that avoid some known bugs"),
   ],
-  randomStarts: ["Random starts", (results) => describeSample(results, "states")],
+  randomStarts: ["Initial states", (results) => describeSample(results, "states")],
   anyNetwork: ["Safety proof", (results) => describeProof(results, "on any network")],
   anyState: [
     "Liveness proof",
@@ -58,7 +58,7 @@ const lines: Record<
   ],
   wholeCheck: ["Undecided", ([result]) => describeProblem(result!)],
   baseComparison: [
-    "Beside its base",
+    "Versus its base",
     ([result], row) => describeComparison(result!, row.results.includes(result!)),
   ],
 };

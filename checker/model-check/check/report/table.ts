@@ -132,9 +132,10 @@ export function describeCell(result: Result): string {
 
   const { value, bound, withoutCollisions } = worstCase;
   const amount = isWorstTime(result) ? formatWorstTime(value, result) : String(value);
-  let condition = withoutCollisions ? " if no timeouts collide" : "";
+  let condition = withoutCollisions ? " without concurrent elections" : "";
   // People copy such a time into their service objectives, so its cell has the condition too.
-  if (isWorstTime(result) && result.bounds?.delay === "sync") condition = " with instant messages";
+  if (isWorstTime(result) && result.bounds?.delay === "sync")
+    condition = " with zero message delay";
   if (verdict === "holds") return `at most ${amount}${star}${condition}`;
   return `${verdict}, ${bound === "atLeast" ? "at least" : "up to"} ${amount}${condition}`;
 }

@@ -1,7 +1,7 @@
 /**
  * Plans what is particular to `check NEW --from OLD`. Its searches of mixtures are in rollout-suite.ts.
  *
- * The plain check of the new variant comes first, and is the answer about the time after the rollout. It counts
+ * The default check of the new variant comes first, and is the answer about the time after the rollout. It counts
  * only if it does not pass, since its "holds" says nothing about a mixture. The code that a module has for old
  * peers never runs there, so its coverage is that of both parts together.
  */
@@ -56,8 +56,8 @@ export const adoptSearch = (search: SearchName): SearchName => ({
 export const leftBehindId = "left-behind";
 
 /**
- * The rejoin of a member in the cluster that the rollout leaves behind. There is no search if that cluster is the
- * one that `init` describes, which the plain check of the new variant covers.
+ * The rejoin of a member in the cluster that the upgrade leaves behind. There is no search if that cluster is the
+ * one that `init` describes, which the default check of the new variant covers.
  */
 export const rejoinAfterRollout: SearchLister = (question) => {
   const { to } = question.variant.rollout!;
@@ -72,7 +72,7 @@ export const rejoinAfterRollout: SearchLister = (question) => {
   );
   return shortRejoin(askAboutNew(question)).map(({ setup, ...search }) => {
     const cluster = listMemberStates(setup).map((member) => ({ ...member, own }));
-    const description = "A follower rejoins in the cluster that the rollout leaves behind.";
+    const description = "A follower rejoins in the cluster that the upgrade leaves behind.";
     const where = `in a rejoin with ${fields}, which no upgrade changes`;
     return {
       ...search,
@@ -96,7 +96,7 @@ export function rejectInRollout({ variant, options, named, customProperties }: C
   );
   if (option !== undefined)
     throw new UsageError(
-      `${formatOptionName(option)} cannot be combined with --from, which chooses its own scenarios. To check one fixed mixture, leave out --from and give some members their own rules, as in --scenario rejoin --set mn-1.preVote=false, or write a module whose step depends on node.id.`,
+      `${formatOptionName(option)} cannot be combined with --from, which chooses its own scenarios. To check one fixed mix of versions, leave out --from and give some members their own rules, as in --scenario rejoin --set mn-1.preVote=false, or write a module whose step depends on node.id.`,
     );
 
   const { to } = variant.rollout!;
@@ -109,7 +109,7 @@ export function rejectInRollout({ variant, options, named, customProperties }: C
       throw new UsageError(`${refusal} a stopped member may stay down. Leave out --from.`);
     if (property.kind === "recoveryTime" || property.kind === "comparison")
       throw new UsageError(
-        `${refusal} a mixture has no probability. Compare the variants instead: quorate check OLD NEW.`,
+        `${refusal} a mix of versions has no probability. Compare the variants instead: quorate check OLD NEW.`,
       );
   }
 }

@@ -74,13 +74,17 @@ export const writeAfterFirstRestart = withSettledWrite(
   forEachLeader({
     ...mixtures,
     name: rolloutIds.firstWrite,
-    where: "in a healthy mixture",
+    where: "in a healthy mixed-version cluster",
     restarts: 1,
   }),
 );
 
 export const writeInAnyVersionMix = withSettledWrite(
-  forEachLeader({ ...mixtures, name: rolloutIds.anyWrite, where: "in a healthy mixture" }),
+  forEachLeader({
+    ...mixtures,
+    name: rolloutIds.anyWrite,
+    where: "in a healthy mixed-version cluster",
+  }),
 );
 
 /**
@@ -89,7 +93,12 @@ export const writeInAnyVersionMix = withSettledWrite(
  */
 export const writeInPair: SearchLister = (question) => {
   if (listAllowedSizes(question, [2])[0] !== 2 || question.options.members !== undefined) return [];
-  const plan = { ...mixtures, name: rolloutIds.pairWrite, where: "in a healthy mixture", size: 2 };
+  const plan = {
+    ...mixtures,
+    name: rolloutIds.pairWrite,
+    where: "in a healthy mixed-version cluster",
+    size: 2,
+  };
   const searches = upTo(maxFaultStates, withSettledWrite(forEachLeader(plan)))(question);
   return searches.filter(({ skipReason }) => skipReason === undefined).slice(0, 1);
 };

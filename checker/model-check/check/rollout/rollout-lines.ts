@@ -3,9 +3,9 @@
  * operator has.
  *
  *     Data        No committed write was lost in 450,000 random steps with faults …
- *     Restarts    With the leader last, the whole rollout costs at most 1 election. …
- *     Halfway     Each mixture that the search reaches keeps its leader unless something fails. …
- *     Afterwards  The plain check of etcd-3.4+prevote finds no violation.
+ *     Restarts    With the leader last, the whole upgrade costs at most 1 election. …
+ *     During     Each mixed-version cluster that the search reaches keeps its leader unless something fails. …
+ *     After  The default check of etcd-3.4+prevote finds no violation.
  */
 
 import { compact, difference, partition, pick, sumBy, union, uniq, uniqBy } from "es-toolkit";
@@ -32,10 +32,10 @@ import { selectWeakest } from "#checker/model-check/check/report/table.ts";
 
 /** Returns the subject of the first line, if a result prevents a PASS. */
 export function nameBlamed({ from, to }: Rollout, culprit: Result): string {
-  if (culprit.search.id === leftBehindId) return `After the rollout from ${from.name}, ${to.name}`;
+  if (culprit.search.id === leftBehindId) return `After the upgrade from ${from.name}, ${to.name}`;
   if (culprit.search.kind === "alone") return `By itself, ${to.name}`;
   if (culprit.needsNoUpgrade) return `Before any upgrade, ${from.name} alone`;
-  return `The rollout from ${from.name} to ${to.name}`;
+  return `The rolling upgrade from ${from.name} to ${to.name}`;
 }
 
 type Results = readonly Result[];
@@ -66,19 +66,19 @@ export function listRolloutLines(row: Row) {
 const describers = {
   Data: describeData,
   Restarts: describeRestarts,
-  Halfway: describeHalfway,
-  Afterwards: describeAfterwards,
+  During: describeMixedVersions,
+  After: describeAfterUpgrade,
   Undecided: (results: Results) => [results.map(({ reason }) => `In the whole check, ${reason}.`)],
 } satisfies Record<string, (results: Results, row: Row) => Paragraph[]>;
 
 function chooseLine(result: Result): keyof typeof describers {
   const { search, property } = result;
   if (search.kind === "wholeCheck") return "Undecided";
-  if (search.kind === "alone") return "Afterwards";
+  if (search.kind === "alone") return "After";
   if (isFrom(result, rolloutIds.leaderLast, rolloutIds.anyOrder)) return "Restarts";
-  if (search.kind === "oneUpgrade") return "Halfway";
+  if (search.kind === "oneUpgrade") return "During";
   const kind = findProperty(property)?.kind;
-  return kind === "progress" || kind === "recovery" ? "Halfway" : "Data";
+  return kind === "progress" || kind === "recovery" ? "During" : "Data";
 }
 
 /** Tests whether a result is from one of these searches of a rolling restart, under any initial leader. */
@@ -93,7 +93,7 @@ function describeData(results: Results): Paragraph[] {
     const steps = formatWithThousandsSeparators(sumBy(counted, ({ states = 0 }) => states));
     return `${claim} in ${steps} random steps with faults and ${formatSizes(counted)}, apart from steps that would trigger a known bug of etcd.`;
   });
-  return [[sentence, "Formats of data are not checked."]];
+  return [[sentence, "Data formats are not checked."]];
 }
 
 function describeRestarts(results: Results, row: Row): Paragraph[] {
@@ -101,7 +101,7 @@ function describeRestarts(results: Results, row: Row): Paragraph[] {
   const leaderLast = select(rolloutIds.leaderLast);
   const anyOrder = select(rolloutIds.anyOrder);
 
-  const withLeaderLast = report("The rollout with the leader last is", leaderLast, (searched) =>
+  const withLeaderLast = report("The upgrade with the leader last is", leaderLast, (searched) =>
     compact([
       `With the leader last, ${describeCost(searched)}.`,
       warnOfSkippedLivelock(leaderLast),
@@ -121,7 +121,7 @@ function describeRestarts(results: Results, row: Row): Paragraph[] {
     ]).join(" "),
   );
   return [
-    [withLeaderLast, !checksEnd && "Whether the rollout can reach its end is not checked."],
+    [withLeaderLast, !checksEnd && "Whether the upgrade can finish is not checked."],
     [inAnyOrder || "Other orders are not checked."],
   ];
 }
@@ -138,7 +138,7 @@ function describeOtherOrders(searched: Results): string {
 function describeCost(searched: Results): string {
   const cost = formatWorstCost(searched);
   if (cost === null) return `no violation was found of ${nameProperties(searched)}`;
-  return `the whole rollout costs at most ${cost}`;
+  return `the whole upgrade costs at most ${cost}`;
 }
 
 /** Returns "6 elections", or null if they were not counted. */
@@ -171,7 +171,7 @@ function noteOneLeader(searched: Results, { question }: Row) {
   );
 }
 
-function describeHalfway(results: Results, row: Row): Paragraph[] {
+function describeMixedVersions(results: Results, row: Row): Paragraph[] {
   const select = (...ids: string[]) => results.filter((each) => isFrom(each, ...ids));
   const healthy = select(rolloutIds.anyMixture);
   const withDefaultTimeout = select(rolloutIds.defaultTimeout);
@@ -193,7 +193,7 @@ function describeHalfway(results: Results, row: Row): Paragraph[] {
         report("Step-downs with etcd's default timeout are", withDefaultTimeout, (searched) =>
           describeDefaultTimeout(searched, row),
         ),
-      report("Writes to a healthy mixture are", writes, describeWrites),
+      report("Writes to a healthy mixed-version cluster are", writes, describeWrites),
     ],
     [
       report(
@@ -214,13 +214,13 @@ function describeHealthyMixtures(searched: Results, row: Row): string {
   const names = nameProperties(searched);
   // A module may hand over by itself, which is no step-down.
   const keeps = runsModule(row.question.variant)
-    ? "keeps its leader, apart from handovers,"
+    ? "keeps its leader, apart from leadership transfers,"
     : "keeps its leader";
   const claim = names === "StepDowns:0" ? keeps : `satisfies ${names}`;
   return compact([
-    `Each mixture that the search reaches ${claim} unless something fails.`,
+    `Each mixed-version cluster that the search reaches ${claim} unless something fails.`,
     `To reach them, it restarts ${describeRestarted(searched[0]!)}, and may transfer the leadership once.`,
-    "A crash or an early timeout can lead to other mixtures.",
+    "A crash or an early timeout can lead to other mixes of versions.",
     `This covers ${describeExtent(searched)}.`,
     noteOneLeader(searched, row),
   ]).join(" ");
@@ -239,8 +239,8 @@ function describeDefaultTimeout(searched: Results, row: Row): string {
   if (searched.some(({ verdict }) => verdict !== "holds"))
     return `The search with ${timeout} did not finish. It found no step-down.`;
   return noteOneLeader(searched, row)
-    ? `The mixtures also keep their leader with ${timeout}, for which one initial leader was tried.`
-    : `The mixtures also keep their leader with ${timeout}.`;
+    ? `These clusters also keep their leader with ${timeout}, for which one initial leader was tried.`
+    : `These clusters also keep their leader with ${timeout}.`;
 }
 
 function describeWrites(searched: Results): string {
@@ -248,28 +248,28 @@ function describeWrites(searched: Results): string {
   const finished = searched.filter(({ hasReachedSize }) => !hasReachedSize);
   // It lists the mixtures first, and may reach its size before the cluster has settled in any of them.
   if (finished.length === 0)
-    return `${search} did not finish, so it may not have tried a write in any healthy mixture.`;
+    return `${search} did not finish, so it may not have tried a write in any healthy mixed-version cluster.`;
 
   const isWide = (each: Result) => isFrom(each, rolloutIds.anyWrite);
   if (finished.some(isWide))
-    return `${search} found no write that a healthy mixture fails to commit.`;
+    return `${search} found no write that a healthy mixed-version cluster fails to commit.`;
   if (finished.every((each) => isFrom(each, rolloutIds.pairWrite)))
-    return `${search} found no write that a healthy mixture of two members fails to commit. The search with more members did not finish.`;
+    return `${search} found no write that a healthy mixed-version cluster of two members fails to commit. The search with more members did not finish.`;
   const rest = searched.some(isWide) ? " The search with more new members did not finish." : "";
-  return `${search} found no write that a healthy mixture with one new member fails to commit.${rest}`;
+  return `${search} found no write that a healthy mixed-version cluster with one new member fails to commit.${rest}`;
 }
 
-function describeAfterwards(results: Results, { question }: Row): Paragraph[] {
+function describeAfterUpgrade(results: Results, { question }: Row): Paragraph[] {
   const { variant, options, named } = question;
   const { name, base } = variant.rollout!.to;
   const [leftBehind, plain] = partition(results, ({ search }) => search.id === leftBehindId);
   const isPartial = named.length > 0 || (options.quick && base !== undefined);
-  const check = `${isPartial ? "A part of the" : "The"} plain check of ${name}`;
+  const check = `${isPartial ? "A part of the" : "The"} default check of ${name}`;
   return [
     [
       report(`${check} is`, plain, () => `${check} finds no violation.`),
       report(
-        "A rejoin after the rollout is",
+        "A rejoin after the upgrade is",
         leftBehind,
         ([first]) => `No violation was found ${first!.search.where}.`,
       ),
@@ -352,7 +352,8 @@ export function listRolloutNotes({ question: { variant } }: Row): string[] {
   const losesFix =
     from.rules.removedLeaderRead === "confirmed" && to.rules.removedLeaderRead !== "confirmed";
   return compact([
-    unchecked.length > 0 && `no mixture was checked for ${formatList(unchecked, "or")}`,
+    unchecked.length > 0 &&
+      `no mixed-version cluster was checked for ${formatList(unchecked, "or")}`,
     ...borrowed,
     losesFix && `unlike ${from.name}, ${to.name} ${removedLeaderBug}`,
   ]);

@@ -62,9 +62,9 @@ const firstWrite = upTo(500_000, writeAfterFirstRestart);
 const anyWrite = upTo(1_500_000, writeInAnyVersionMix);
 
 /**
- * All but the first begin with only old members. The plain check of the new variant precedes them (see
+ * All but the first begin with only old members. The default check of the new variant precedes them (see
  * plan-rollout.ts). Under faults, `stable` and `commits` are required only with PreVote (see skip-reasons.ts).
- * A healthy mixture must commit a write in any case.
+ * A healthy mixed-version cluster must commit a write in any case.
  */
 // prettier-ignore
 export const quickRolloutSuite: readonly SuiteLine[] = [

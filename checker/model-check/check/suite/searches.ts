@@ -257,7 +257,7 @@ export const withInstantMessages =
     } as const;
     try {
       return listSearches({ ...question, options }).map(({ name, ...search }) => {
-        const where = `${name.where} with instant messages`;
+        const where = `${name.where} with zero message delay`;
         return { ...search, name: { ...name, id: name.id + instantSuffix, where } };
       });
     } catch (error) {

@@ -197,7 +197,7 @@ const scenarioSuite: readonly SuiteLine[] = [
   [shortSimulation,                            [time],                    extra],
 ];
 
-/** The plain check of a release. Its two proofs say most, so its samples are short. */
+/** The default check of a release. Its two proofs say most, so its samples are short. */
 // prettier-ignore
 const releaseSuite: readonly SuiteLine[] = [
   [shortSample,                                [safety, reads],           attempt],

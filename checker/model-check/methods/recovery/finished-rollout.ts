@@ -2,7 +2,7 @@
  * Finds out how the cluster that a rollout leaves behind differs from one that begins as a module's `init` says.
  *
  * Suppose that a module uses PreVote if a flag is on disk, and that only its `init` sets the flag. No upgrade writes
- * it, so the plain check of that module is about a cluster that no rollout ever produces.
+ * it, so the default check of that module is about a cluster that no rollout ever produces.
  *
  * One run upgrades every member, elects a new leader and commits a write. A field is a *leftover* if all members
  * have had one value in it ever since their upgrade, and `init` gives another. Any field that has changed is left

@@ -154,7 +154,7 @@ export async function recordLuckyRecovery(
   limits: Limits,
 ): Promise<Finding> {
   const { trace } = await recordWayIn(suspect, ["luck", "none"], options, variantSteps, limits);
-  const note = `a random run was stuck for ${maxProlongation} timeouts, and only lucky ones freed it`;
+  const note = `a random run was stuck for ${maxProlongation} timeouts, and only a rare choice of timeouts freed it`;
   return { ...leaveUndecided(eventuallyRecovers, { kind: "sampled" }), notes: [note], trace };
 }
 

@@ -67,7 +67,7 @@ test.for<[string, ModelOptions, string?]>([
     inFile({ extends: "partition", budgets: { soloCampaigns: 0 } }),
   ],
   ["split votes end if random timeouts can end them", { delay: 1 }],
-  ["timeouts may collide forever", { delay: 1, fairTimeouts: false }],
+  ["elections may overlap forever", { delay: 1, fairTimeouts: false }],
   ["no power losses", {}, "etcd-3.6+no-fsync"],
 ])('"%s" is a bound with %j', ([text, options, variant]) => {
   expect(describeScenario(options, variant)).toContain(text);
@@ -78,7 +78,7 @@ test.for(["scenario", "anyState"] as const)(
   "the defaults of the network bound the scope %s",
   (kind) => {
     expect(formatBounds(listBounds({ kind }, buildModel("etcd-3.6")))).toContain(
-      "instant messages; links that keep messages in order; clocks within 1 tick of each other",
+      "zero message delay; links that keep messages in order; clocks within 1 tick of each other",
     );
   },
 );
@@ -123,7 +123,7 @@ test.for<[string, string, AnyVariant]>([
   ["rejoin", "members begin as init says", defineModule({ init: () => ({}) })],
   ["follower-returns", "only deposed leaders count", "etcd-3.6"],
   ["any-network", "timeouts of 2, 3, 4, 5 or 10 ticks", defineModule()],
-  ["follower-returns", "no fault strikes a connected leader", defineModule()],
+  ["follower-returns", "no fault affects a connected leader", defineModule()],
   ["rejoin", "a true notice comes before every tick", findCase("two-notices")],
 ])('%s can have the bound "%s"', ([name, text, variant]) => {
   expect(describeSearch(variant, name)).toContain(text);

@@ -131,7 +131,7 @@ test.for<[CheckRequestOptions, object]>([
   for (const { setup } of tasks) expect(setup).toMatchObject(expected);
 });
 
-test("the added search with instant messages keeps the other faults", () => {
+test("the added search with zero message delay keeps the other faults", () => {
   const { tasks } = planFor(change, { delay: 2, loss: 1, dup: 3, fairTimeouts: false });
   expect(tasks.filter(({ role }) => role === "refuter")).toMatchObject([
     { setup: { searchConfig: { network: { delay: "sync", loss: 1, dup: 3 } } } },

@@ -1,4 +1,4 @@
-/** Tests when a rolling restart acts, and which step-downs count against a healthy mixture. */
+/** Tests when a rolling restart acts, and which step-downs count against a healthy mixed-version cluster. */
 
 import { uniq } from "es-toolkit";
 import { expect, test } from "vitest";

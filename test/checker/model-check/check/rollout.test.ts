@@ -53,8 +53,18 @@ test.for<[string, string, CheckRequestOptions, RegExp]>([
   ["etcd-3.6", "promised-lease", {}, /advance their timers after a restart in the same way/],
   ["etcd-3.6+parallel-fsync", "etcd-3.6", {}, /storage or fsync/],
   ["etcd-3.6+joint", "etcd-3.6", {}, /to both variants or to neither/],
-  ["etcd-3.6", "etcd-3.4", { scenario: "rejoin" }, /^--scenario cannot .* one fixed mixture/],
-  ["etcd-3.6", "etcd-3.4", { set: ["mn-1.preVote=false"] }, /^--set cannot .* one fixed mixture/],
+  [
+    "etcd-3.6",
+    "etcd-3.4",
+    { scenario: "rejoin" },
+    /^--scenario cannot .* one fixed mix of versions/,
+  ],
+  [
+    "etcd-3.6",
+    "etcd-3.4",
+    { set: ["mn-1.preVote=false"] },
+    /^--set cannot .* one fixed mix of versions/,
+  ],
   ["etcd-3.6", "etcd-3.4", { set: ["preVote=false"] }, /cannot be combined with --from/],
   ["etcd-3.6", "etcd-3.4", { crashes: 1 }, /^--crashes cannot be combined with --from/],
   ["etcd-3.6", "etcd-3.4", { delay: 1 }, /^--delay cannot be combined with --from/],
@@ -162,12 +172,12 @@ test("a rollout names the bug that it brings back", () => {
 
 test("the screen of a PASS answers the operator's questions", async () => {
   expect(await showScreen({})).toMatchInlineSnapshot(`
-    "PASS  No violation found on the way from etcd-3.4 to etcd-3.4+prevote.
+    "PASS  No violation found in the rolling upgrade from etcd-3.4 to etcd-3.4+prevote.
 
-      Data        No committed write was lost in 4,000 random steps with faults and 3 to 5 members, apart from steps that would trigger a known bug of etcd. Formats of data are not checked.
-      Restarts    With the leader last, the whole rollout costs at most 1 election. Before each restart, wait until all members have the leader's log and have just heard from it. This covers every interleaving with 3 members, an election timeout of 5 ticks, instant messages, links that keep messages in order, clocks within 1 tick of each other and no client writes. In any order, with the same waits and bounds, the whole rollout costs at most 6 elections.
-      Halfway     Each mixture that the search reaches keeps its leader unless something fails. To reach them, it restarts any one member and then perhaps a follower, and may transfer the leadership once. A crash or an early timeout can lead to other mixtures. This covers every interleaving with 3 members, an election timeout of 5 ticks, instant messages, links that keep messages in order, clocks within 1 tick of each other and no client writes. The mixtures also keep their leader with etcd's default timeout of 10 ticks. A short search with a timeout of 5 ticks found no write that a healthy mixture fails to commit. Livelocks after a fault are not checked, because etcd-3.4 does not have PreVote. Recovery was possible in every state tried, but its time is not checked.
-      Afterwards  The plain check of etcd-3.4+prevote finds no violation.
+      Data        No committed write was lost in 4,000 random steps with faults and 3 to 5 members, apart from steps that would trigger a known bug of etcd. Data formats are not checked.
+      Restarts    With the leader last, the whole upgrade costs at most 1 election. Before each restart, wait until all members have the leader's log and have just heard from it. This covers every interleaving with 3 members, an election timeout of 5 ticks, zero message delay, links that keep messages in order, clocks within 1 tick of each other and no client writes. In any order, with the same waits and bounds, the whole upgrade costs at most 6 elections.
+      During     Each mixed-version cluster that the search reaches keeps its leader unless something fails. To reach them, it restarts any one member and then perhaps a follower, and may transfer the leadership once. A crash or an early timeout can lead to other mixes of versions. This covers every interleaving with 3 members, an election timeout of 5 ticks, zero message delay, links that keep messages in order, clocks within 1 tick of each other and no client writes. These clusters also keep their leader with etcd's default timeout of 10 ticks. A short search with a timeout of 5 ticks found no write that a healthy mixed-version cluster fails to commit. Livelocks after a fault are not checked, because etcd-3.4 does not have PreVote. Recovery was possible in every state tried, but its time is not checked.
+      After  The default check of etcd-3.4+prevote finds no violation.
 
     Checked  43,000 states and steps in 1 ms. --verbose lists all bounds."
   `);
@@ -176,10 +186,12 @@ test("the screen of a PASS answers the operator's questions", async () => {
 test("a quick check claims nothing about other orders, and says what the rollout leaves behind", async () => {
   const screen = await showScreen({ quick: true }, undefined, "gated-prevote");
   expect(screen).toMatch(/Restarts .* Only one initial leader was tried\. Other orders are not/);
-  expect(screen).toMatch(/Halfway .* Only one initial leader .* with one new member fails to/);
-  expect(screen).toContain("keeps its leader, apart from handovers, unless something fails");
+  expect(screen).toMatch(/During .* Only one initial leader .* with one new member fails to/);
+  expect(screen).toContain(
+    "keeps its leader, apart from leadership transfers, unless something fails",
+  );
   expect(screen).not.toContain("10 ticks");
-  expect(screen).toMatch(/Afterwards .* in a rejoin with own.hasPreVote = false/);
+  expect(screen).toMatch(/After .* in a rejoin with own.hasPreVote = false/);
 });
 
 test("the searches of a rolling restart admit the write of a named EventuallyCommitted", async () => {
@@ -199,7 +211,10 @@ test("a search of any order that does not finish gives only a lower bound", asyn
 test.for([
   ["default-timeout", /The search with etcd's default timeout of 10 ticks did not finish/],
   ["any-write", /one new member fails to commit\. The search with more new members did not finish/],
-  ["-write", /did not finish, so it may not have tried a write in any healthy mixture/],
+  [
+    "-write",
+    /did not finish, so it may not have tried a write in any healthy mixed-version cluster/,
+  ],
 ] as const)("the screen says if the search %s did not finish", async ([id, sentence]) => {
   const partial = { verdict: "none found", hasReachedSize: true } as const;
   const screen = await showScreen({}, ({ search }) => search.id.includes(id) && partial);
@@ -211,7 +226,7 @@ test("the screen names the user's timeout, and as many restarts as the search ha
   const screen = await showScreen({ electionTick: 7, members: 5 });
   expect(screen).toContain("A short search with a timeout of 7 ticks");
   expect(screen).toMatch(/Restarts .* 5 members, an election timeout of 7 ticks/);
-  expect(screen).toMatch(/Halfway .* up to 3 followers.* an election timeout of 7 ticks/);
+  expect(screen).toMatch(/During .* up to 3 followers.* an election timeout of 7 ticks/);
 });
 
 test("the last line counts every search", async () => {
@@ -227,10 +242,10 @@ test("the last line counts every search", async () => {
 
 test("a named property is reported under the search that examined it, with what that leaves out", async () => {
   expect(await showScreen({ properties: ["NoTransferTimeoutOrStaleTarget"] })).toMatch(
-    /Halfway +Each mixture that the search reaches satisfies NoTransfer/,
+    /During +Each mixed-version cluster that the search reaches satisfies NoTransfer/,
   );
   expect(await showScreen({ properties: ["safety"] })).toMatch(
-    /Restarts .* Whether the rollout can reach its end is not checked/,
+    /Restarts .* Whether the upgrade can finish is not checked/,
   );
 });
 
@@ -240,17 +255,17 @@ test("a chain that is undecided has no cost", async () => {
     { quick: true },
     ({ search }) => search.id.startsWith("leader-last") && open,
   );
-  expect(screen).toMatch(/^UNKNOWN[^]*Restarts +The rollout with the leader last is undecided/);
+  expect(screen).toMatch(/^UNKNOWN[^]*Restarts +The upgrade with the leader last is undecided/);
   expect(screen).not.toContain("at most");
 });
 
 test.for([
-  [stable, ["Halfway", "Afterwards"], /keeps? (its|their) leader/],
-  ["ElectionRounds", ["Restarts", "Afterwards"], /at most/],
-  ["CommittedEntriesSurvive", ["Data", "Restarts", "Afterwards"], /No committed write/],
-  ["EventuallyRecovers", ["Halfway", "Afterwards"], /Recovery was possible/],
-  ["LinearizableReads", ["Data", "Afterwards"], /Undecided/],
-  [healthy, ["Halfway", "Afterwards"], /keeps? (its|their) leader/],
+  [stable, ["During", "After"], /keeps? (its|their) leader/],
+  ["ElectionRounds", ["Restarts", "After"], /at most/],
+  ["CommittedEntriesSurvive", ["Data", "Restarts", "After"], /No committed write/],
+  ["EventuallyRecovers", ["During", "After"], /Recovery was possible/],
+  ["LinearizableReads", ["Data", "After"], /Undecided/],
+  [healthy, ["During", "After"], /keeps? (its|their) leader/],
 ] as const)("with --skip %s, the lines %j say so", async ([property, titles, claim]) => {
   const screen = await showScreen({ skip: [property] });
   const countGaps = (line: string) =>
@@ -369,7 +384,7 @@ extendedTest.for([
 );
 
 extendedTest.for(["tikv-7747", "sleeps-after-transfer", "counts-tagged-answers"])(
-  "a healthy mixture with %s loses its leader while nothing fails",
+  "a healthy mixed-version cluster with %s loses its leader while nothing fails",
   async (to) => {
     const search = selectTasks(plan(to, "etcd-3.6", { quick: true }), "any-mixture");
     const { culprit, traces } = await runPlan(search);
@@ -432,7 +447,7 @@ extendedTest.for([
 
 // A member of slow-clock would lose its old followers, but it refuses transfers and never times out first.
 extendedTest(
-  "the claim about healthy mixtures leaves out one that only a crash reaches",
+  "the claim about healthy mixed-version clusters leaves out one that only a crash reaches",
   async () => {
     const search = selectTasks(
       plan("slow-clock", "refuses-transfers", { quick: true }),
@@ -440,8 +455,10 @@ extendedTest(
     );
     const row = await runPlan({ ...search, assessesCoverage: false });
     const screen = formatCheckOutput([row], { elapsedMs: 0 }).replaceAll(/\s+/g, " ");
-    expect(screen).toMatch(/^PASS .* Each mixture that the search reaches keeps its leader/);
-    expect(screen).toContain("A crash or an early timeout can lead to other mixtures.");
+    expect(screen).toMatch(
+      /^PASS .* Each mixed-version cluster that the search reaches keeps its leader/,
+    );
+    expect(screen).toContain("A crash or an early timeout can lead to other mixes of versions.");
   },
 );
 

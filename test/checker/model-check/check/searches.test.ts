@@ -186,7 +186,7 @@ test.for<[string, object, ...Case]>([
     { scenario: "bootstrap", delay: 1, skew: 2 },
   ],
   [
-    "instant messages need only a round trip",
+    "zero message delay need only a round trip",
     { electionTick: 3 },
     searches.scenarioForProgress,
     { scenario: "bootstrap", members: 5 },

@@ -53,7 +53,9 @@ extendedTest("a start that never settles shows the beginning of its run", async 
 
 extendedTest("a way out that needs great luck is mentioned, and saved", async (context) => {
   const outcome = await checkPart(findCase("needs-luck"), part);
-  expect(formatScreen(outcome)).toContain("stuck for 256 timeouts, and only lucky ones freed it");
+  expect(formatScreen(outcome)).toContain(
+    "stuck for 256 timeouts, and only a rare choice of timeouts freed it",
+  );
 
   const trace = selectTrace([outcome])!;
   expect(trace.claim).toEqual({ kind: "walk", property: "EventuallyRecovers" });

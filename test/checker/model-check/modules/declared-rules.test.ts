@@ -199,7 +199,7 @@ describe("an unsupported feature", () => {
     );
     expect(new Set(withReads.map(({ search }) => search.kind))).toEqual(new Set(["alone"]));
     expect(formatHeadline({ question: plan.question, results: [safe], besideBase: [] })).toContain(
-      "mine declares no reads, so those were not tried in a mixture.",
+      "mine declares no reads, so those were not tried during the upgrade.",
     );
   });
 

@@ -73,7 +73,7 @@ extendedTest("a PASS with a line of every kind takes 20 lines and a footnote", a
   const row = await checkPart(findCase("startup-grace"), { scale: 0.2 });
   const saved = { directory: "out", page: "index.html", traces: new Map() };
   const screen = formatCheckOutput([row], { elapsedMs: 0, saved });
-  expect(screen).toMatch(/^PASS.*Small scenarios.*Random searches.*Safety proof.*Beside its base/s);
+  expect(screen).toMatch(/^PASS.*Small scenarios.*Random searches.*Safety proof.*Versus its base/s);
   expect(screen).toMatch(/only\s+2\s+entries\s+behind/);
   const withoutFootnote = screen.replace(/^\* Assumes.*\n(?: {2}.*\n)*/m, "");
   expect(withoutFootnote.split("\n").length, screen).toBeLessThanOrEqual(20);

@@ -62,7 +62,7 @@ export const obeysVotingRules = ({ members }: RaftRules, step: MonitoredStep): b
 /** Says what the proof expected, what the step did instead, and what to try. */
 export function describeBrokenAssumption({ name, step }: BrokenAssumption): string {
   const problem = `the rules violate the assumption that ${assumptionTexts[name]}`;
-  const advice = "add --scenario to check only a scenario, or drop --property for a sample";
+  const advice = "add --scenario to check only a scenario, or drop --property for a random search";
   if (step === undefined) return `${problem}; ${advice}`;
 
   const sentences = [problem, `${describeTrigger(step)}, it ${describeEffects(step)}`];

@@ -143,7 +143,7 @@ function assertNoEarlyElection(nodes: readonly NodeState[], firstTerm: number, r
   if (rules.module !== undefined)
     throw new ProofFailure("it does not run a module in a term before that of the latest leader");
   if (nodes.some((node) => isBehind(node) && node.role === "leader"))
-    throw new ProofFailure("a deposed leader is still in office");
+    throw new ProofFailure("a deposed leader still acts as leader");
 
   const mayVote = (node: NodeState): boolean =>
     isBehind(node) ||

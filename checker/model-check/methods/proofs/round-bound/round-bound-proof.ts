@@ -35,7 +35,7 @@ export const roundBoundProof: Method<Count> = {
 
   async run({ setup, properties }, allotted) {
     if (!assumesFairTimeouts(setup.searchConfig.network))
-      throw new ProofFailure("it does not count the rounds in which timeouts collide");
+      throw new ProofFailure("it does not count the rounds of concurrent elections");
     const { states, bounds } = await proveUpperBounds(setup, properties, allotted);
     // If no execution attains a bound, the exact search needs the time. It is larger than the proof's.
     const limits = allotted.share(1 / 2);
@@ -95,7 +95,7 @@ async function findWorstCaseExecution(
     count === 0 ? start : await findShortWalk(start, { label, count, maxLength }, limits);
   if (best === null) return null;
   const execution = { setup, cluster, path: continueToLeader(best, label, cluster) };
-  const reason = `at most ${formatCountWithNoun(count, unit)} with no collision`;
+  const reason = `at most ${formatCountWithNoun(count, unit)} without concurrent elections`;
   return recordExecution(execution, { property: name, count, unit }, reason);
 }
 

@@ -73,7 +73,7 @@ test.for<[string, Result[], CheckRequestOptions?]>([
     [undecided("NoPanic", { cause: "suspicion" })],
   ],
   [
-    "mine never puts StepDowns to the test in the scenario rejoin: nobody leads.",
+    "mine never exercises StepDowns in the scenario rejoin: nobody leads.",
     [searched("StepDowns", "vacuous", { reason: "nobody leads" })],
   ],
   [
@@ -82,7 +82,7 @@ test.for<[string, Result[], CheckRequestOptions?]>([
   ],
   ["mine: no violation found in the scenario rejoin.", passing],
   [
-    "mine: no violation found in the scenario rejoin. Messages were instant, so elections never overlapped. To let them, use --delay 1.",
+    "mine: no violation found in the scenario rejoin. Messages had zero delay, so elections never overlapped. To let them overlap, use --delay 1.",
     [searched("NoSplitVote", "holds")],
   ],
   [

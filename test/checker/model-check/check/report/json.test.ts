@@ -153,7 +153,7 @@ test.for<[Partial<Result>, string]>([
   [{ worstCase: { bound: "exact", value: 1 } }, ""],
   [
     { worstCase: { bound: "exact", value: 1, withoutCollisions: true } },
-    "; the count applies only if no timeouts collide",
+    "; the count applies only if elections do not overlap",
   ],
   [{ assumes: ["it is pure"] }, "; if it is pure, which was only tested"],
   [

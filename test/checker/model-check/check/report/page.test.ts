@@ -53,7 +53,7 @@ test("a comparison has its finding, and the remarks and details of every row", a
     "mine is a module that extends etcd-3.4.",
     "mine: a trifle.",
     expect.stringMatching(/^This was one scenario\. .* on the file of mine/),
-    "* Assumes that it is pure. That was tested on samples, which can miss a rare value.",
+    "* Assumes that it is pure. That was tested on a sample of steps, which can miss a rare value.",
     "etcd-3.4 in the scenario rejoin",
     "mine in the scenario rejoin",
   ]);

@@ -89,7 +89,7 @@ test.for<[string, Result[]]>([
     [{ ...sampled, states: 1_380_000 }, moveTo("randomStarts", sampled, "starts")],
   ],
   [
-    "Random searches | none found | in 50,000 steps that avoid some known bugs,Random starts | unknown | it is too large",
+    "Random searches | none found | in 50,000 steps that avoid some known bugs,Initial states | unknown | it is too large",
     [sampled, moveTo("randomStarts", undecided("NoPanic"))],
   ],
   ["Safety proof | holds | on any network, for 3 members and logs of up to 2 entries", [proof]],
@@ -119,7 +119,7 @@ test.for<[string, Result[]]>([
     [missingChange(sampled), moveTo("randomFaults", notChecked("NoPanic", "no start"), "second")],
   ],
   [
-    "Random starts | none found | in 50,007 states",
+    "Initial states | none found | in 50,007 states",
     [
       moveTo("randomStarts", missingChange(sampled)),
       moveTo("randomStarts", { ...sampled, states: 7, bounds: { members: [2] } }, "second"),

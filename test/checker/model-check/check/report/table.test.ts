@@ -42,9 +42,9 @@ const atLeast3 = { value: 3, bound: "atLeast" } as const;
 test.for<[string, Result]>([
   ["holds*", { ...safe, assumes: ["it is pure"] }],
   ["at most 1*", { ...oneRound, assumes: ["it is pure"] }],
-  ["at most 0.3 s with instant messages", { ...oneRound, property: "TimeToStableLeader" }],
+  ["at most 0.3 s with zero message delay", { ...oneRound, property: "TimeToStableLeader" }],
   [
-    "at most 2 if no timeouts collide",
+    "at most 2 without concurrent elections",
     { ...oneRound, worstCase: { value: 2, bound: "exact", withoutCollisions: true } },
   ],
   ["unbounded", endlessRounds],
@@ -61,7 +61,7 @@ test.for<[string, Result]>([
     simulated(1, { atLeast: [{ ms: 13_000, chance: { value: 0, low: 0, high: 0.0025 } }] }),
   ],
   [
-    "none found, at least 0.9 s if no timeouts collide",
+    "none found, at least 0.9 s without concurrent elections",
     searched("TimeToStableLeader", "none found", {
       worstCase: { ...atLeast3, withoutCollisions: true },
       bounds: { ...safe.bounds, delay: 1 },
@@ -136,7 +136,7 @@ test("a cell and its footnote have each assumption once", () => {
     { cells: [{ assumes: ["A", "B"] }] },
   ]);
   expect(explainAssumptionMarker(results)).toBe(
-    "* Assumes that A. Also assumes that B. That was tested on samples, which can miss a rare value.",
+    "* Assumes that A. Also assumes that B. That was tested on a sample of steps, which can miss a rare value.",
   );
 });
 
@@ -161,7 +161,7 @@ test("an invariant that was searched only for some campaigns has that bound", ()
   expect(describeCell(inFewRounds)).toBe("holds up to 8 election rounds");
 });
 
-const usual = "rejoin: 3 members, instant messages, no new faults or requests.";
+const usual = "rejoin: 3 members, zero message delay, no new faults or requests.";
 const except = (cell: string) => usual.replace(":", `, except where the table says "${cell}":`);
 
 test.for<[string, Result[]]>([

@@ -209,7 +209,7 @@ extendedTest(
       const worstMs = Number(worst!.worstCase!.value) * options.heartbeatInterval;
 
       const screen = show(row);
-      expect(screen).toContain(`at most ${worstMs / 1000} s with instant messages`);
+      expect(screen).toContain(`at most ${worstMs / 1000} s with zero message delay`);
       expect(screen).toContain(`a latency of ${options.latency} ms`);
       if (simulated!.recovery!.p99Ms!.value <= worstMs) return;
       exceeded += 1;
@@ -221,16 +221,18 @@ extendedTest(
 );
 
 slowTest(
-  "a time limit that holds only for instant messages says so in the first line",
+  "a time limit that holds only for zero message delay says so in the first line",
   async () => {
     const row = await ask("etcd-3.6", {
       scenario: "leader-down",
       properties: ["TimeToStableLeader:2s"],
     });
-    expect(show(row)).toMatch(/^PASS [^.]*\.6[^.]*\. The time limit assumes instant messages/);
+    expect(show(row)).toMatch(/^PASS [^.]*\.6[^.]*\. The time limit assumes zero message delay/);
     expect(show(row)).not.toContain("--delay");
     expect(show(row)).toContain("an election timeout of 1 s");
-    expect(await renderResultPage([row], new Map())).toContain("requests. Instant messages leave");
+    expect(await renderResultPage([row], new Map())).toContain(
+      "requests. Zero message delay leaves",
+    );
   },
 );
 

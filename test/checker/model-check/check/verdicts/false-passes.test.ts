@@ -326,7 +326,7 @@ slowTest.for([
 slowTest("a flag that only init sets is missing after a rollout", async () => {
   const row = await runSearch(loadRollout("gated-prevote", "etcd-3.4"), "left-behind");
   expect(formatHeadline(row)).toBe(
-    "After the rollout from etcd-3.4, gated-prevote can livelock in a rejoin with own.hasPreVote = false, which no upgrade changes: no leader becomes stable.",
+    "After the upgrade from etcd-3.4, gated-prevote can livelock in a rejoin with own.hasPreVote = false, which no upgrade changes: no leader becomes stable.",
   );
   expect(replay(parseTrace(JSON.stringify(row.culprit!.trace))).ok).toBe(true);
 });

@@ -3,7 +3,7 @@
  * behave alike, so a violation would be caused by the check, as when its transfer cancels a module's handover.
  *
  * To take only a few seconds for each module, the searches of mixtures are cut short. With QUORATE_EFFORT=100,
- * they have the sizes of a quick check. The plain check of each module has tests of its own.
+ * they have the sizes of a quick check. The default check of each module has tests of its own.
  *
  * At those sizes, four modules are UNKNOWN. asks-to-lead, prefers-second and hashicorp-494 reach the limit on
  * states. The quorum of commit-all needs every member, so none can be restarted.
@@ -53,7 +53,7 @@ extendedTest.for(correctModules)(
 );
 
 extendedTest.for(listCases("pass/storage"))("%s cannot be rolled out", (name, context) => {
-  expect(() => planOverCopy(name, context)).toThrow("a rollout has no power losses");
+  expect(() => planOverCopy(name, context)).toThrow("a rolling upgrade has no power losses");
 });
 
 function planOverCopy(name: string, context: TestContext): Plan {

@@ -50,7 +50,7 @@ test.for([{}, { delay: 0, fairTimeouts: false }])(
   "with %j, leaves a count with collisions to the exact search",
   async (options) => {
     const running = roundBoundProof.run(ask(buildModel("etcd-3.6", options)), new Limits());
-    expect(await findProofFailure(running)).toContain("timeouts collide");
+    expect(await findProofFailure(running)).toMatch(/concurrent elections|elections that overlap/);
   },
 );
 
