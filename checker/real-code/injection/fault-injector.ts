@@ -187,7 +187,7 @@ export class FaultInjector {
     const { stage } = this;
     this.#hasStruckTwice = stage.hasInjectedFault;
     if (!stage.hasInjectedFault) {
-      stage.followUp = new FollowUps(stage).chase;
+      stage.followUp = new FollowUps(stage).tryFollowUp;
       this.#stepsToSecondFault = this.strikesTwice
         ? stage.random.drawInteger(maxStepsBetweenFaults)
         : -1;

@@ -35,7 +35,7 @@ export class ScenarioDriver extends Nemesis {
     // A library may spare an heir the checks that any other candidate must pass. The leader's message to that heir
     // is delivered at once, so it may overtake others.
     const handover = may("transfer") && may("overtaking") ? evenChancePercent : 0;
-    super(run, random, guide, may, { ...faultFreeMix, handover });
+    super(run, random, guide, may, { ...faultFreeMix, electByTransfer: handover });
   }
 
   /** The guide is not told, since it would take the situations of the scenarios for common ones. */

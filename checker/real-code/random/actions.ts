@@ -1,4 +1,17 @@
-/** Draws one run: where it starts, its moves, and whether it ends with a recovery. */
+/**
+ * Drives one run of the random simulation.
+ *
+ * Choosing every step at random would seldom get further than a first election. So a run is a
+ * sequence of larger *actions*, and only the details of each are random. For example:
+ *
+ *     elect n2 with the vote of n3
+ *     write at n2, and let the entry reach only n1
+ *     restart n2
+ *     deliver a few delayed messages
+ *
+ * After each action, we look for a risky state that is worth following up (follow-ups.ts), and may
+ * end the run with a liveness check (liveness-phase.ts).
+ */
 
 import { maxMembers } from "#checker/real-code/protocol/schema.ts";
 import { drawSeed } from "#checker/real-code/run/fault-free-cluster.ts";
@@ -35,63 +48,68 @@ import {
 import type { ActionName } from "./fault-mix.ts";
 import { drawRequest, resumeIo, submitRequest } from "./requests.ts";
 
-/** Three voters find most bugs soonest. Some need four or five. */
+/**
+ * The numbers of voters, each repeated by its weight. Three voters find most bugs soonest, but some
+ * bugs need four or five.
+ */
 const defaultSizes: readonly number[] = [3, 3, 3, 3, 3, 3, 3, 3, 5, 5, 5, 5, 4, 4, 2, 1];
 
-const recoveredPercent = 15;
+/** How many of the runs that take all of their actions end with a liveness check. */
+const livenessCheckPercent = 15;
 
-/** These moves are as likely to matter at a follower. */
-const movesForAnyMember: readonly ActionName[] = ["restart", "stall", "compact"];
+/** These actions matter as much at a follower as at the leader. The others mostly go to a leader. */
+const actionsForAnyMember: readonly ActionName[] = ["restart", "stall", "compact"];
 
-const plots = {
-  usurp: createStaleLeader,
-  comeback: reelectFormerLeader,
-  straggler: delayFollower,
-  backlog: stallDiskAcrossElections,
-  interlude: deliverStaleTermAppends,
+const faultSchedules = {
+  staleLeader: createStaleLeader,
+  reelectedLeader: reelectFormerLeader,
+  delayedFollower: delayFollower,
+  stalledFollower: stallDiskAcrossElections,
+  staleAppends: deliverStaleTermAppends,
 };
 
-const isPlot = (move: ActionName): move is keyof typeof plots => move in plots;
+const isFaultSchedule = (action: ActionName): action is keyof typeof faultSchedules =>
+  action in faultSchedules;
 
-export function drawSetup(random: Random, sizes = defaultSizes, hasSpares: boolean): Setup {
+export function drawSetup(random: Random, sizes = defaultSizes, hasStandby: boolean): Setup {
   const voters = random.pick(sizes);
-  const spares = hasSpares ? random.pick([0, 0, 1, 2]) : 0;
-  return { members: Math.min(maxMembers, voters + spares), voters, seed: drawSeed(random) };
+  const standby = hasStandby ? random.pick([0, 0, 1, 2]) : 0;
+  return { members: Math.min(maxMembers, voters + standby), voters, seed: drawSeed(random) };
 }
 
-/** Takes random moves in a cluster that has just started. */
+/** Takes random actions in a cluster that has just started. */
 export async function runInitialActions(nemesis: Nemesis): Promise<void> {
   const { random } = nemesis;
-  nemesis.followUp = new FollowUps(nemesis).chase;
-  if (nemesis.faultMix.moves.includes("addLearner") && random.chance(evenChancePercent))
+  nemesis.followUp = new FollowUps(nemesis).tryFollowUp;
+  if (nemesis.faultMix.actions.includes("addLearner") && random.chance(evenChancePercent))
     await beginWithLearner(nemesis);
   for (const id of nemesis.members)
     if (random.chance(nemesis.faultMix.slowMember)) await nemesis.takeStep("stall", id);
-  await takeMoves(nemesis, 2 + random.drawInteger(12));
+  await takeActions(nemesis, 2 + random.drawInteger(12));
 }
 
-/** Follows up the last step of a run, and takes a few random moves. */
+/** Continues a run that a script or a saved run has begun, with a few random actions. */
 export async function runFurtherActions(nemesis: Nemesis): Promise<void> {
-  nemesis.followUp = new FollowUps(nemesis).chase;
+  nemesis.followUp = new FollowUps(nemesis).tryFollowUp;
   await followLastStep(nemesis);
-  await takeMoves(nemesis, nemesis.random.drawInteger(6));
+  await takeActions(nemesis, nemesis.random.drawInteger(6));
 }
 
-/** A recovery may follow any of the moves, and ends the run. */
-async function takeMoves(nemesis: Nemesis, count: number): Promise<void> {
+/** Takes up to `count` actions. A liveness check may follow any of them, and ends the run. */
+async function takeActions(nemesis: Nemesis, count: number): Promise<void> {
   const { random } = nemesis;
   for (let left = count; left > 0; left -= 1) {
     await nemesis.beginAction();
     await followUpWithRead(nemesis);
-    await takeMove(nemesis, random.pick(nemesis.faultMix.moves));
+    await takeAction(nemesis, random.pick(nemesis.faultMix.actions));
     await nemesis.followUp();
-    await relieveStalled(nemesis);
+    await resumeStalledMembers(nemesis);
     if (await recoverIfUnusual(nemesis)) return;
   }
-  if (random.chance(recoveredPercent)) await recoverWithTasks(nemesis);
+  if (random.chance(livenessCheckPercent)) await recoverWithTasks(nemesis);
 }
 
-/** Few runs would otherwise make their moves beside a learner that has caught up. */
+/** Adds a learner and lets it catch up. Random actions would seldom get that far, and then go on. */
 async function beginWithLearner(nemesis: Nemesis): Promise<void> {
   const { members, run } = nemesis;
   if (members.length === run.setup.voters || !(await runElection(nemesis, 1, members, 3))) return;
@@ -100,12 +118,15 @@ async function beginWithLearner(nemesis: Nemesis): Promise<void> {
   await passTime(nemesis, members, 2);
 }
 
-/** A member that waits for its disk takes no part in the moves, so most such stalls must soon end. */
-async function relieveStalled(nemesis: Nemesis): Promise<void> {
-  const { run, random, faultMix: profile } = nemesis;
+/**
+ * Ends some disk stalls. A member whose writes are stalled takes no part in the actions, so those
+ * stalls are ended sooner than stalls of a state machine.
+ */
+async function resumeStalledMembers(nemesis: Nemesis): Promise<void> {
+  const { run, random, faultMix } = nemesis;
   for (const member of [...run.stalled]) {
     if (
-      !random.chance(profile.slowJobs.includes("write") ? evenChancePercent : lowChancePercent / 2)
+      !random.chance(faultMix.slowJobs.includes("write") ? evenChancePercent : lowChancePercent / 2)
     )
       continue;
     await resumeIo(nemesis, member);
@@ -113,11 +134,12 @@ async function relieveStalled(nemesis: Nemesis): Promise<void> {
   }
 }
 
+/** Delivers some of the messages that the last steps have sent, before a new action delays them all. */
 async function followLastStep(nemesis: Nemesis): Promise<void> {
   const { run, random } = nemesis;
   nemesis.actionStart = run.nextStepId - random.pick([1, 1, 10]);
 
-  if (nemesis.isEnabled("random/rare") && random.chance(lowChancePercent))
+  if (nemesis.isEnabled("random/rareMessages") && random.chance(lowChancePercent))
     return deliverRareMessages(nemesis);
   const { member, message } = run.steps.at(-1)!;
   if (!nemesis.isStream && random.chance(evenChancePercent))
@@ -129,33 +151,33 @@ async function followLastStep(nemesis: Nemesis): Promise<void> {
     ]);
 }
 
-async function takeMove(nemesis: Nemesis, move: ActionName): Promise<void> {
+async function takeAction(nemesis: Nemesis, action: ActionName): Promise<void> {
   const { random, members } = nemesis;
-  nemesis.usedFeatures.push(`random/${move}`);
-  if (move === "duel") return runCompetingCandidates(nemesis);
-  if (move === "echo") return deliverStaleVotes(nemesis);
+  nemesis.usedFeatures.push(`random/${action}`);
+  if (action === "competingCandidates") return runCompetingCandidates(nemesis);
+  if (action === "staleVotes") return deliverStaleVotes(nemesis);
 
-  if (isPlot(move)) {
+  if (isFaultSchedule(action)) {
     const leader = nemesis.findNewestLeader() ?? (await electSomebody(nemesis))?.[0];
-    if (leader !== undefined) await plots[move](nemesis, leader);
+    if (leader !== undefined) await faultSchedules[action](nemesis, leader);
     return;
   }
 
   const leaders = nemesis.listLeaders();
   const wantsLeader = random.chance(
-    movesForAnyMember.includes(move) ? evenChancePercent : highChancePercent,
+    actionsForAnyMember.includes(action) ? evenChancePercent : highChancePercent,
   );
   if (wantsLeader && leaders.length === 0) return elect(nemesis);
 
   const member = random.pick(wantsLeader ? leaders : members);
-  if (move === "rare") return deliverRareMessages(nemesis);
+  if (action === "rareMessages") return deliverRareMessages(nemesis);
 
   const voters = nemesis.run.votersOf(member);
-  await submitRequest(nemesis, move, member);
+  await submitRequest(nemesis, action, member);
   if (random.chance(highChancePercent))
     await propagateWithHeartbeats(nemesis, member, nemesis.pickGroup(member));
 
-  // New voters matter once they have committed something.
+  // A bug in a membership change usually shows only when the new voters commit something, so write.
   if (nemesis.run.votersOf(member).length !== voters.length && random.chance(evenChancePercent)) {
     await nemesis.beginAction();
     await submitRequest(nemesis, "propose", member);
@@ -163,7 +185,10 @@ async function takeMove(nemesis: Nemesis, move: ActionName): Promise<void> {
   }
 }
 
-/** Takes the place of a move that needs a leader. The new leader may get a request before it has committed anything of its own. */
+/**
+ * Elects a leader, instead of an action that needs one. The leader sometimes gets a request before
+ * it has committed an entry of its own term, which libraries must treat specially.
+ */
 async function elect(nemesis: Nemesis): Promise<void> {
   const { random } = nemesis;
   const voters = await electSomebody(nemesis);

@@ -1,7 +1,13 @@
 /**
- * Reduces a step to a small number that says what kind of step it was, and how the members stood to each other.
- * For example: "a follower cut its log on a message from a leader of the same term, whose log conflicts with its
- * own". The guide counts the second part, and the sweep the first. Whatever the adapter does not report counts as equal.
+ * Reduces states and steps to small numbers, so that the search can count how often it has seen
+ * each kind.
+ *
+ * `classifyPair` describes how two members relate, for example "the sender leads the same term, and
+ * its log conflicts with the receiver's". The coverage map counts deliveries by that.
+ * `classifyEffects` describes what a step did, for example "a follower truncated its log".
+ * Systematic fault injection groups its injection points by that.
+ *
+ * Each number is a set of bit flags. A field that the adapter does not report counts as equal.
  */
 
 import {
@@ -27,12 +33,15 @@ export const pairClasses = 3 * pairFactCombinations;
 /** Returns 0, 1 or 2 for less, equal and greater. */
 export const compare = (a = 0, b = 0): number => Math.sign(a - b) + 1;
 
-/** Without a log, the applied writes stand for its committed part. */
+/** If the adapter reports no log, the applied writes stand in for it. */
 const commitOf = ({ commit, applied }: MemberState): number => commit ?? applied.length;
 export const logEndOf = ({ log, applied }: MemberState): number =>
   log === undefined ? applied.length : lastIndexOf(log);
 
-/** Says who leads, whose term is later, and where the logs of two members part. */
+/**
+ * Classifies a pair of members by their terms, by whether the peer leads, and by where their logs
+ * diverge.
+ */
 export function classifyPair(own: MemberState, peer: MemberState): number {
   const ownEnd = logEndOf(own);
   const peerEnd = logEndOf(peer);
@@ -49,7 +58,7 @@ export function classifyPair(own: MemberState, peer: MemberState): number {
   return compare(peer.term, own.term) * pairFactCombinations + facts;
 }
 
-/** Tests whether both logs of a classified pair go on after they part. */
+/** Tests a result of `classifyPair` for a conflict: each log has an entry that the other lacks. */
 export const hasConflict = (pair: number): boolean =>
   (pair & pairFacts.ownLogGoesOn) !== 0 && (pair & pairFacts.peerLogGoesOn) !== 0;
 

@@ -1,6 +1,9 @@
 /**
- * What the search remembers between runs: how often each kind of message has arrived in each situation. Bugs hide
- * where few runs go, so the nemesis asks the guide which old message would be the most unusual to deliver now.
+ * Remembers, across runs, how often each kind of message has arrived in each situation.
+ *
+ * Bugs hide where few runs go. A heartbeat has arrived at an up-to-date follower a million times,
+ * but an old snapshot may never have arrived at a member with a conflicting log. So when the
+ * nemesis delivers a delayed message, it asks this map which one would be the most unusual.
  */
 
 import { minBy } from "es-toolkit";
@@ -10,29 +13,47 @@ import type { Observation, Run } from "#checker/real-code/run/run.ts";
 import type { StepOp } from "#checker/real-code/run/schedule.ts";
 import { classifyPair, compare, hasConflict, pairClasses } from "./coverage-keys.ts";
 
-/** The deliveries of one label, to a leader, another voter or an outsider, from an earlier, the same or a later term. */
+/**
+ * Counts one kind of delivery. The kind is given by the message's label (see `labelOf`), by the
+ * receiver's role, and by whether the message is from an earlier term, the same term or a later
+ * one.
+ */
 interface Deliveries {
   tries: number;
+  /** The deliveries that changed the receiver or made it send something. */
   effects: number;
+  /** The deliveries for each relation between receiver and sender, indexed by `classifyPair`. */
   readonly byPair: Uint32Array;
 }
 
-/** Safety is at stake where two logs conflict. Other situations count as this many times more common. */
+/**
+ * Safety is at stake where two logs conflict, so we treat all other situations as this many times
+ * more common.
+ */
 const conflictBonus = 8;
-/** A message whose like is nearly always ignored counts as at most this many times more common. */
+/** A kind of delivery that seldom has an effect is treated as more common, by at most this factor. */
 const maxIdlePenalty = 100;
-/** Types beyond this share a number. An adapter has a dozen, unless it puts numbers into their names. */
+/**
+ * Further types of message share one number. An adapter has about a dozen, unless it puts numbers
+ * into their names.
+ */
 const maxTypes = 32;
 
-/** A type that has less than this share of all deliveries is a rare one, such as that of a snapshot. */
+/**
+ * A type of message is rare if it has less than this share of all deliveries. Snapshots usually
+ * are.
+ */
 const rareTypeShare = 0.01;
 
-/** The requests whose messages may carry something special, although they have the usual types. */
-const errands: Partial<Record<StepOp, number>> = { read: 1, add: 2, remove: 2, transfer: 3 };
-const errandClasses = 4;
+/**
+ * These requests may cause messages that have a common type but a special content, such as a
+ * heartbeat that confirms a read. Such messages get labels of their own.
+ */
+const requestClasses: Partial<Record<StepOp, number>> = { read: 1, add: 2, remove: 2, transfer: 3 };
+const requestClassCount = 4;
 
 export class CoverageMap {
-  /** How many recoveries have begun in each shape of cluster (see endings.ts). */
+  /** The number of liveness checks that have started from each coverage key (see liveness-phase.ts). */
   readonly recoveries = new Map<string, number>();
 
   readonly #deliveriesByType = new Uint32Array(maxTypes);
@@ -40,7 +61,7 @@ export class CoverageMap {
   readonly #typeNumbers = new Map<string, number>();
   readonly #deliveries = new Map<number, Deliveries>();
 
-  /** Returns the message whose delivery would now be least like those of the past. */
+  /** Returns the message whose delivery now would be the most unusual. */
   pickRarest(run: Run, messages: readonly RunMessage[]): RunMessage | undefined {
     return minBy(messages, (message) => {
       const { tries, effects, byPair } = this.#findDeliveries(run, message);
@@ -81,13 +102,17 @@ export class CoverageMap {
     }));
   }
 
-  /** What a message answers, and the request behind it, tell it from others of its type without a look inside. */
+  /**
+   * Returns a number for the kind of a message. We never look inside a message, so we tell kinds
+   * apart by three things: its type, the type that it replies to, and the request that started the
+   * exchange.
+   */
   labelOf(message: RunMessage): number {
     if (message.label === -1) {
       const { type, answers, answersStale, origin } = message;
       const cause = answers ? 1 + this.#numberOf(answers.type) * 2 + Number(answersStale) : 0;
-      const errand = errands[origin] ?? 0;
-      message.label = (cause * errandClasses + errand) * maxTypes + this.#numberOf(type);
+      const requestClass = requestClasses[origin] ?? 0;
+      message.label = (cause * requestClassCount + requestClass) * maxTypes + this.#numberOf(type);
     }
     return message.label;
   }

@@ -1,4 +1,15 @@
-/** The ways in which the nemesis lets messages arrive: those of the current move, and old ones. */
+/**
+ * Decides which messages arrive, and in what order.
+ *
+ * - `flush` delivers the messages of the current action within a group of members, without any
+ *   fault.
+ * - `propagate` does the same, but delays, reorders and duplicates them as the run's fault mix
+ *   says.
+ * - The `deliver…` functions bring back messages from earlier actions, such as a reply from two
+ *   terms ago.
+ *
+ * A message that none of these picks stays in flight, which is the same as being lost.
+ */
 
 import { uniq, uniqBy } from "es-toolkit";
 
@@ -9,13 +20,18 @@ import type { Nemesis } from "./nemesis.ts";
 import { isRequestName } from "./fault-mix.ts";
 import { submitRequest } from "./requests.ts";
 
-const maxDeliveriesPerMove = 60;
+/** Bounds an exchange, in case members reply to each other forever. */
+const maxDeliveriesPerAction = 60;
+/** Rating a message takes time, so `deliverRare` rates only a sample of about this many common ones. */
 const maxRareCandidates = 40;
-const maxBacklog = 10;
+const maxDeliveriesDuringStall = 10;
 
 export type DeliveryFilter = (message: RunMessage) => boolean;
 
-/** Lets a group exchange the messages of this move without any fault, until none is left or `isDone`. */
+/**
+ * Delivers the current action's messages within a group, including the replies, until none is left
+ * or `isDone`.
+ */
 export async function flush(
   nemesis: Nemesis,
   group: readonly number[],
@@ -23,32 +39,33 @@ export async function flush(
 ): Promise<void> {
   const isWithin = selectWithin(group);
   const passes: DeliveryFilter = (message) => isWithin(message) && !nemesis.isHeld(message);
-  for (let left = maxDeliveriesPerMove; left > 0 && !isDone(); left -= 1) {
+  for (let left = maxDeliveriesPerAction; left > 0 && !isDone(); left -= 1) {
     const message = pickNext(nemesis, passes);
     if (message === undefined) return;
     await nemesis.deliver(message);
-    if (owesAnswer(nemesis, message)) await nemesis.takeStep("tick", message.to, 1);
+    if (isReplyOverdue(nemesis, message)) await nemesis.takeStep("tick", message.to, 1);
     if (await nemesis.followUp()) return;
   }
 }
 
 /**
- * Tests whether a follower has taken entries in silence, and does not wait for its disk. Some libraries answer only
- * in their next tick, and no move would commit anything if followers never got one.
+ * Tests whether a follower has appended entries without replying, although its disk is not stalled.
+ * Some libraries reply only in their next tick. Unless we give them that tick, no action would
+ * commit anything.
  */
-function owesAnswer(nemesis: Nemesis, message: RunMessage): boolean {
+function isReplyOverdue(nemesis: Nemesis, message: RunMessage): boolean {
   const { observations, states, network } = nemesis.run;
   const { isLeader, log, jobs } = states[message.to]!;
   const delivery = observations.findLast(({ delivered }) => delivered === message);
   if (delivery === undefined || isLeader || log === delivery.before.log) return false;
-  const hasSpoken = network.sent.at(-1)!.cause >= delivery.step;
-  return !hasSpoken && jobs.length === 0 && !nemesis.waitsForDisk(message.to);
+  const hasReplied = network.sent.at(-1)!.cause >= delivery.step;
+  return !hasReplied && jobs.length === 0 && !nemesis.waitsForDisk(message.to);
 }
 
-/** Like `flush`, but with the faults of the run's profile. */
+/** Like `flush`, but with the faults of the run's fault mix. */
 export async function propagate(nemesis: Nemesis, group: readonly number[]): Promise<void> {
-  const { random, faultMix: profile } = nemesis;
-  const { maxDeliveries, isBlocked } = drawObstacle(nemesis, group);
+  const { random, faultMix } = nemesis;
+  const { maxDeliveries, isBlocked } = chooseObstacle(nemesis, group);
   const isWithin = selectWithin(group);
   const delayed: RunMessage[] = [];
   const passes: DeliveryFilter = (message) =>
@@ -57,38 +74,45 @@ export async function propagate(nemesis: Nemesis, group: readonly number[]): Pro
   for (let left = maxDeliveries; left > 0; left -= 1) {
     const message = pickNext(nemesis, passes);
     if (message === undefined) return;
-    // Handlers of rare messages are the least tested, above all with one that arrives late.
+    // Delay rare messages twice as often. Their handlers are the least tested, especially against
+    // delays.
     const isRare = nemesis.coverage.hasRareType(message);
-    if (random.chance(isRare ? 2 * profile.delay : profile.delay)) {
+    if (random.chance(isRare ? 2 * faultMix.delay : faultMix.delay)) {
       delayed.push(message);
       continue;
     }
-    if (isRare && random.chance(profile.stall)) {
+    if (isRare && random.chance(faultMix.stall)) {
       await deliverDuringStall(nemesis, message.to);
       continue;
     }
     await nemesis.deliver(message);
-    if (owesAnswer(nemesis, message) && random.chance(highChancePercent))
+    if (isReplyOverdue(nemesis, message) && random.chance(highChancePercent))
       await nemesis.takeStep("tick", message.to, 1);
     if (await nemesis.followUp()) return;
-    await disturb(nemesis, message);
+    await injectFaultsAfterDelivery(nemesis, message);
   }
 }
 
-/** Lets a member handle the messages that wait for it, and perhaps a timeout, before it can store the effect of the first. */
+/**
+ * Stalls a member's disk, and delivers the messages that are in flight to it, perhaps followed by a
+ * timeout. It must handle all of them before it can store the effect of the first.
+ */
 export async function deliverDuringStall(nemesis: Nemesis, member: number): Promise<void> {
   const { run, random } = nemesis;
   if (!run.stalled.has(member)) await nemesis.takeStep("stall", member);
   const waiting = run.network.inFlight.filter(({ to }) => to === member);
   for (const message of nemesis.isStream
-    ? waiting.slice(0, maxBacklog)
-    : waiting.slice(-maxBacklog))
+    ? waiting.slice(0, maxDeliveriesDuringStall)
+    : waiting.slice(-maxDeliveriesDuringStall))
     await nemesis.deliver(message);
   if (random.chance(lowChancePercent)) await nemesis.takeStep("timeout", member);
   await nemesis.takeStep("sync", member);
 }
 
-/** Spreads a move, and then gives its member a few heartbeats if it leads. */
+/**
+ * Propagates an action's messages. If `member` leads, it may then send a few heartbeats, which are
+ * propagated too.
+ */
 export async function propagateWithHeartbeats(
   nemesis: Nemesis,
   member: number,
@@ -96,7 +120,8 @@ export async function propagateWithHeartbeats(
 ): Promise<void> {
   await propagate(nemesis, group);
   for (let left = 3; left > 0; left -= 1) {
-    if (!nemesis.isLeader(member) || !nemesis.random.chance(nemesis.faultMix.pump)) return;
+    if (!nemesis.isLeader(member) || !nemesis.random.chance(nemesis.faultMix.extraHeartbeat))
+      return;
     await nemesis.takeStep("timeout", member);
     await propagate(nemesis, group);
   }
@@ -107,14 +132,15 @@ const selectWithin =
   ({ from, to }) =>
     group.includes(from) && group.includes(to);
 
-/** Picks the next message of this move that passes. */
+/** Picks the next message of the current action for which `passes` is true. */
 function pickNext(nemesis: Nemesis, passes: DeliveryFilter): RunMessage | undefined {
-  const { run, random, faultMix: profile, actionStart: moveStart, isStream } = nemesis;
+  const { run, random, faultMix, actionStart, isStream } = nemesis;
   const { inFlight } = run.network;
-  // Most messages in flight are delayed ones, which all come before those of this move.
-  const start = isStream ? 0 : inFlight.findLastIndex(({ cause }) => cause < moveStart) + 1;
+  // Most messages in flight are from earlier actions. They all come first in the list, so we skip
+  // them.
+  const start = isStream ? 0 : inFlight.findLastIndex(({ cause }) => cause < actionStart) + 1;
   const current = inFlight.slice(start);
-  if (!random.chance(profile.reorder)) return current.find(passes);
+  if (!random.chance(faultMix.reorder)) return current.find(passes);
   const candidates = current.filter(passes);
   return candidates.length === 0 ? undefined : random.pick(candidates);
 }
@@ -125,13 +151,16 @@ export function watchCommits({ raft }: Run): () => boolean {
   return () => raft.lastCommitted !== lastCommitted;
 }
 
-/** An incomplete exchange lacks one type of message, ends with a commit, has a deaf member, or ends early. */
-function drawObstacle(
-  { run, random, faultMix: profile, isStream }: Nemesis,
+/**
+ * Chooses whether and how to cut an exchange short: by blocking one type of message, by stopping at
+ * the first commit, by blocking all messages to one member, or by stopping after a few deliveries.
+ */
+function chooseObstacle(
+  { run, random, faultMix, isStream }: Nemesis,
   group: readonly number[],
 ): { maxDeliveries: number; isBlocked: DeliveryFilter } {
-  const none = { maxDeliveries: maxDeliveriesPerMove, isBlocked: () => false };
-  if (!random.chance(profile.incomplete)) return none;
+  const none = { maxDeliveries: maxDeliveriesPerAction, isBlocked: () => false };
+  if (!random.chance(faultMix.incomplete)) return none;
 
   const recent = run.network.sent.slice(-30);
   if (!isStream && recent.length > 0 && random.chance(evenChancePercent)) {
@@ -146,22 +175,25 @@ function drawObstacle(
   return { ...none, maxDeliveries: random.drawInteger(10) };
 }
 
-/** Adds faults right after a delivery, while its receiver is in the middle of something. */
-async function disturb(nemesis: Nemesis, message: RunMessage): Promise<void> {
-  const { run, random, faultMix: profile } = nemesis;
+/**
+ * Sometimes injects a fault right after a delivery, while the receiver is in the middle of an
+ * operation.
+ */
+async function injectFaultsAfterDelivery(nemesis: Nemesis, message: RunMessage): Promise<void> {
+  const { run, random, faultMix } = nemesis;
   const { to, from } = message;
-  const hasAnswered = run.observations.at(-1)!.sent.length > 0 && !nemesis.isLeader(to);
-  if (hasAnswered && random.chance(profile.crash)) await nemesis.takeStep("restart", to);
-  if (random.chance(profile.duplicate)) await nemesis.deliver(message);
+  const hasReplied = run.observations.at(-1)!.sent.length > 0 && !nemesis.isLeader(to);
+  if (hasReplied && random.chance(faultMix.crash)) await nemesis.takeStep("restart", to);
+  if (random.chance(faultMix.duplicate)) await nemesis.deliver(message);
 
-  if (random.chance(profile.stale)) {
-    if (nemesis.isEnabled("random/rare") && random.chance(evenChancePercent))
+  if (random.chance(faultMix.stale)) {
+    if (nemesis.isEnabled("random/rareMessages") && random.chance(evenChancePercent))
       await deliverRare(nemesis);
     else await deliverOld(nemesis, to, 1, (old) => old.from === from);
   }
-  if (random.chance(profile.interrupt)) {
-    const move = random.pick(profile.moves);
-    if (isRequestName(move)) await submitRequest(nemesis, move, to);
+  if (random.chance(faultMix.interrupt)) {
+    const action = random.pick(faultMix.actions);
+    if (isRequestName(action)) await submitRequest(nemesis, action, to);
   }
 }
 
@@ -180,7 +212,7 @@ export async function deliverOld(
   let old = pool.filter((message) => message.to === member && passes(message));
   if (old.length === 0) return;
 
-  // Each type is equally likely, so that heartbeats do not crowd out the rare messages.
+  // Pick the type first, so that the many heartbeats do not crowd out rare messages.
   if (random.chance(highChancePercent)) {
     const type = random.pick(uniq(old.map((message) => message.type)));
     old = old.filter((message) => message.type === type);
@@ -190,8 +222,11 @@ export async function deliverOld(
 }
 
 /**
- * Delivers the latest old answers of each kind to a member, but none that would tell it of a later term. If it counts one
- * twice, or for a later request than the one that it answers, it believes in a quorum that it does not have.
+ * Delivers old replies to a member: the latest of each kind from each sender. We skip replies from
+ * a later term, which would only make it step down.
+ *
+ * If the member counts a reply twice, or for a later request than the one that it belongs to, it
+ * believes in a quorum that it does not have.
  */
 export async function deliverStaleReplies(
   nemesis: Nemesis,
@@ -201,13 +236,13 @@ export async function deliverStaleReplies(
 ): Promise<void> {
   if (!nemesis.isEnabled("late")) return;
   const term = nemesis.termOf(member);
-  const answers = nemesis.run.network
+  const replies = nemesis.run.network
     .listDeliverable()
     .filter((message) => message.to === member && message.answers?.from === member)
     .filter((message) => message.term <= term && senders.includes(message.from));
 
   const latest = uniqBy(
-    answers.reverse(),
+    replies.reverse(),
     (each) => `${each.from} ${each.term} ${nemesis.coverage.labelOf(each)}`,
   );
   for (const message of latest.slice(0, 12)) {
@@ -216,27 +251,33 @@ export async function deliverStaleReplies(
   }
 }
 
-/** Delivers the message that the search has least often seen arrive in such a situation. */
+/**
+ * Delivers the message whose arrival in the current situation the search has seen least often.
+ * Returns that message.
+ */
 async function deliverRare(nemesis: Nemesis): Promise<RunMessage | undefined> {
-  const { run, random, coverage: guide } = nemesis;
+  const { run, random, coverage } = nemesis;
   const all = run.network.listDeliverable();
   const share = maxRareCandidates / all.length;
-  const candidates = all.filter((each) => guide.hasRareType(each) || random.drawFraction() < share);
-  const message = guide.pickRarest(run, candidates);
+  const candidates = all.filter(
+    (each) => coverage.hasRareType(each) || random.drawFraction() < share,
+  );
+  const message = coverage.pickRarest(run, candidates);
   if (message === undefined) return undefined;
 
-  // A restart makes a member forget what would have told it that the message is old.
+  // Sometimes restart the receiver first, so that it forgets what would have told it that the
+  // message is old.
   const mayRestart = !nemesis.isStream && !nemesis.isLeader(message.to);
   if (mayRestart && random.chance(nemesis.faultMix.crash))
     await nemesis.takeStep("restart", message.to);
-  // So does a snapshot, whose entries can no longer be compared.
-  const mayCompact = nemesis.faultMix.moves.includes("compact") && guide.hasRareType(message);
+  // Compacting has a similar effect, because entries inside a snapshot can no longer be compared.
+  const mayCompact = nemesis.faultMix.actions.includes("compact") && coverage.hasRareType(message);
   if (mayCompact && random.chance(evenChancePercent)) await nemesis.takeStep("compact", message.to);
   await nemesis.deliver(message);
   return message;
 }
 
-/** The move "rare": delivers a few unusual messages, and follows up what each causes. */
+/** Delivers a few unusual messages, each followed by some of the replies that it causes. */
 export async function deliverRareMessages(nemesis: Nemesis): Promise<void> {
   const { random } = nemesis;
   for (let left = random.pick([1, 2, 4, 6]); left > 0; left -= 1) {
@@ -254,18 +295,22 @@ export async function deliverRareMessages(nemesis: Nemesis): Promise<void> {
   }
 }
 
-/** Follows one chain of answers to the last step, mostly with `peer`. All else that is sent on the way is delayed. */
+/**
+ * Delivers one message that the last step sent, then one reply to that, and so on. It prefers the
+ * exchange with `peer`. Everything else that is sent on the way stays in flight.
+ */
 export async function followReplies(nemesis: Nemesis, peer: number | undefined): Promise<void> {
   const { run, random } = nemesis;
   for (let left = 1 + random.drawInteger(8); left > 0; left -= 1) {
-    const answers = run.network.inFlight.filter(({ cause }) => cause === run.nextStepId - 1);
-    if (answers.length === 0) return;
+    const replies = run.network.inFlight.filter(({ cause }) => cause === run.nextStepId - 1);
+    if (replies.length === 0) return;
     const toPeer = random.chance(highChancePercent)
-      ? answers.find(({ to }) => to === peer)
+      ? replies.find(({ to }) => to === peer)
       : undefined;
-    const message = toPeer ?? random.pick(answers);
+    const message = toPeer ?? random.pick(replies);
 
-    // The leader may get on with the others while this message travels.
+    // Sometimes let the leader make progress with the other members while this message is in
+    // flight.
     const ends = [message.from, message.to];
     const leader = ends.find((id) => nemesis.isLeader(id));
     if (leader !== undefined && random.chance(lowChancePercent)) {
@@ -281,7 +326,7 @@ export async function followReplies(nemesis: Nemesis, peer: number | undefined):
   }
 }
 
-/** Lets the clocks of a group run together, and its messages arrive. */
+/** Advances the clocks of a group together, and delivers its messages after each tick. */
 export async function passTime(
   nemesis: Nemesis,
   group: readonly number[],

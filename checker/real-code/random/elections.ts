@@ -1,4 +1,14 @@
-/** The moves that make members campaign. */
+/**
+ * Starts elections with a chosen candidate and chosen voters.
+ *
+ * We cannot tell a library to elect a member. We can only advance that member's clock until it
+ * times out, and deliver the messages between it and the voters. That takes care, because libraries
+ * differ: some hold a pre-vote first, and many ignore a candidate while they have a *lease*, that
+ * is, while they have recently heard from a leader. `runElection` deals with both.
+ *
+ * This file also has the two actions that test the counting of votes: `runCompetingCandidates` and
+ * `deliverStaleVotes`.
+ */
 
 import { lowChancePercent, evenChancePercent, highChancePercent } from "#checker/core/random.ts";
 import { deliverOld, deliverStaleReplies, deliverRareMessages, flush } from "./deliveries.ts";
@@ -6,18 +16,18 @@ import type { Nemesis } from "./nemesis.ts";
 import { classifyPair, hasConflict } from "./coverage-keys.ts";
 
 /**
- * Elects a member by a bare majority. It prefers one that can win although another has a better log, since
- * that leads to conflicts.
+ * Elects a random member with a bare majority. It prefers a member that can win although another
+ * has a better log, because that leads to conflicting logs.
  *
- * @returns The leader and its voters, or null if it has not won.
+ * @returns The new leader, followed by its voters, or null if the candidate lost.
  */
 export async function electSomebody(nemesis: Nemesis): Promise<number[] | null> {
   const { run, random, members } = nemesis;
   const candidate = pickCandidate(nemesis);
-  const shunsBetterLogs = random.chance(highChancePercent);
+  const avoidsBetterLogs = random.chance(highChancePercent);
   const quorum = nemesis.pickQuorum(
     candidate,
-    (id) => shunsBetterLogs && nemesis.isAhead(id, candidate),
+    (id) => avoidsBetterLogs && nemesis.isAhead(id, candidate),
   );
   const voters =
     random.chance(lowChancePercent) && random.chance(evenChancePercent) ? members : quorum;
@@ -25,7 +35,7 @@ export async function electSomebody(nemesis: Nemesis): Promise<number[] | null> 
   await addDelayedCandidate(nemesis, voters);
   if (!(await runElection(nemesis, candidate, voters, 3))) return null;
 
-  // The others may learn of the term, but nothing of what the leader has sent since.
+  // Some of the other members learn of the new term, but get none of the leader's entries.
   for (const id of members)
     if (!voters.includes(id) && random.chance(evenChancePercent)) await tellTerm(nemesis, id);
 
@@ -33,7 +43,7 @@ export async function electSomebody(nemesis: Nemesis): Promise<number[] | null> 
     hasConflict(classifyPair(run.states[candidate]!, run.states[id]!)),
   );
   if (
-    nemesis.isEnabled("random/rare") &&
+    nemesis.isEnabled("random/rareMessages") &&
     random.chance(conflicts ? evenChancePercent : lowChancePercent / 2)
   )
     await deliverRareMessages(nemesis);
@@ -55,8 +65,9 @@ function pickCandidate(nemesis: Nemesis): number {
 }
 
 /**
- * Sometimes lets a member outside a quorum stand in the term that is about to be won. Its requests stay in flight,
- * and show later whether the voters still remember their votes (see chases.ts).
+ * Sometimes lets a member outside the quorum campaign in the term that is about to be won. Its vote
+ * requests stay in flight. follow-ups.ts delivers them later, to see whether the voters still
+ * remember that they have voted.
  */
 export async function addDelayedCandidate(
   nemesis: Nemesis,
@@ -69,11 +80,11 @@ export async function addDelayedCandidate(
   );
   if (outsiders.length === 0 || !random.chance(evenChancePercent)) return;
 
-  const shadow = random.pick(outsiders);
-  await prepare(nemesis, shadow);
+  const candidate = random.pick(outsiders);
+  await prepare(nemesis, candidate);
   if (nemesis.hasSeenLease) await endLeases(nemesis, voters.slice(1));
   await nemesis.beginAction();
-  await raiseTerm(nemesis, shadow, voters.slice(1));
+  await raiseTerm(nemesis, candidate, voters.slice(1));
 }
 
 /** Lets a member time out and ask these voters, until it leads. Returns whether it does. */
@@ -95,7 +106,7 @@ export async function runElection(
     if (isIgnored || isLast || (attempt === 1 && !nemesis.hasSeenLease))
       await endLeases(nemesis, others, !isLast);
     await nemesis.beginAction();
-    await incite(nemesis, candidate);
+    await startCampaign(nemesis, candidate);
     const sentBefore = network.sent.length;
     await flush(nemesis, voters, hasWon);
     isIgnored = others.length > 0 && network.sent.length === sentBefore;
@@ -104,10 +115,13 @@ export async function runElection(
   return hasWon();
 }
 
-/** Makes a member campaign. Libraries have special rules for one to which a leader hands over. */
-async function incite(nemesis: Nemesis, member: number): Promise<void> {
-  const { run, random, faultMix: profile } = nemesis;
-  const leader = random.chance(profile.handover) ? nemesis.findNewestLeader() : undefined;
+/**
+ * Makes a member campaign, by a timeout or by a leadership transfer. Libraries have special rules
+ * for the latter.
+ */
+async function startCampaign(nemesis: Nemesis, member: number): Promise<void> {
+  const { run, random, faultMix } = nemesis;
+  const leader = random.chance(faultMix.electByTransfer) ? nemesis.findNewestLeader() : undefined;
   if (leader !== undefined && leader !== member) {
     await nemesis.takeStep("transfer", leader, member);
     for (const message of run.observations.at(-1)!.sent)
@@ -117,16 +131,22 @@ async function incite(nemesis: Nemesis, member: number): Promise<void> {
   await nemesis.takeStep("timeout", member);
 }
 
-/** Makes a member ready to stand: it leads no longer, and knows the latest term if a message can tell it. */
+/**
+ * Prepares a member to campaign: it steps down if it leads, and learns the latest term if a message
+ * in flight can tell it.
+ */
 export async function prepare(nemesis: Nemesis, candidate: number): Promise<void> {
   await tellTerm(nemesis, candidate);
-  // It may stand with entries that it has not applied, but it cannot ask for votes without its disk.
+  // A member can campaign while its state machine is stalled, but it must store its vote first.
   if (nemesis.waitsForDisk(candidate)) await nemesis.takeStep("sync", candidate);
   if (nemesis.isLeader(candidate) && nemesis.mayRestart)
     await nemesis.takeStep("restart", candidate);
 }
 
-/** Delivers the first message of the latest term, if the member is behind. */
+/**
+ * Brings a member up to the latest term, by delivering the oldest message of that term that is in
+ * flight to it.
+ */
 export async function tellTerm(nemesis: Nemesis, member: number): Promise<void> {
   const { run, highestTerm } = nemesis;
   if (nemesis.isStream || nemesis.termOf(member) === highestTerm) return;
@@ -155,59 +175,75 @@ async function endLeases(
   }
 }
 
-/** The move "duel": rivals stand in the same term, and ask the same voters in turn, who may restart in between. */
+/**
+ * Lets two or three candidates campaign in the same term, and ask the same voters in turn. The
+ * voters may restart in between. This finds a voter that votes twice, or does not persist its vote.
+ */
 export async function runCompetingCandidates(nemesis: Nemesis): Promise<void> {
   const { run, random } = nemesis;
   const voters = random.shuffle(run.votersOf(random.pick(run.members)));
-  const rivals = voters.splice(0, voters.length > 3 && random.chance(evenChancePercent) ? 3 : 2);
+  const competitors = voters.splice(
+    0,
+    voters.length > 3 && random.chance(evenChancePercent) ? 3 : 2,
+  );
   if (voters.length === 0) return;
 
-  for (const rival of rivals) await prepare(nemesis, rival);
+  for (const competitor of competitors) await prepare(nemesis, competitor);
   if (nemesis.hasSeenLease) await endLeases(nemesis, voters);
   await nemesis.beginAction();
-  for (const rival of rivals) await raiseTerm(nemesis, rival, voters);
+  for (const competitor of competitors) await raiseTerm(nemesis, competitor, voters);
 
-  // A voter may learn of the term before it is asked, so that its vote is all that it has to store.
+  // Let a voter learn the term before it is asked for its vote. The vote is then the only change to
+  // its state, and a library that persists only on a new term would lose it.
   if (random.chance(evenChancePercent))
-    await campaignAside(nemesis, random.pick(voters), [random.pick(rivals)]);
+    await campaignAside(nemesis, random.pick(voters), [random.pick(competitors)]);
 
-  for (const rival of rivals) {
-    // A voter that has voted may stand itself, and lose, before the rival has its answer.
+  for (const competitor of competitors) {
+    // Let a voter start a hopeless campaign of its own after it has voted. Losing must not erase
+    // its vote.
     const loser = voters.find((id) => !nemesis.couldWin(id));
     if (loser !== undefined && random.chance(evenChancePercent)) {
-      const ask = run.network.inFlight.findLast(({ from, to }) => from === rival && to === loser);
-      if (ask !== undefined && !nemesis.isStream) await nemesis.deliver(ask);
+      const request = run.network.inFlight.findLast(
+        ({ from, to }) => from === competitor && to === loser,
+      );
+      if (request !== undefined && !nemesis.isStream) await nemesis.deliver(request);
       await campaignAside(nemesis, loser, run.members);
     }
-    await flush(nemesis, [rival, ...voters], () => nemesis.isLeader(rival));
+    await flush(nemesis, [competitor, ...voters], () => nemesis.isLeader(competitor));
     if (nemesis.isEnabled("restart") && random.chance(evenChancePercent))
       for (const voter of voters) await nemesis.takeStep("restart", voter);
   }
 }
 
-/** Lets a member time out and ask some others, while the messages of the current move wait. */
+/**
+ * Lets a member time out and exchange messages with `others`, while the messages of the current
+ * action wait.
+ */
 async function campaignAside(
   nemesis: Nemesis,
   member: number,
   others: readonly number[],
 ): Promise<void> {
-  const { actionStart: moveStart } = nemesis;
+  const { actionStart } = nemesis;
   nemesis.actionStart = nemesis.run.nextStepId;
   await nemesis.takeStep("timeout", member);
   await flush(nemesis, [member, ...others]);
-  nemesis.actionStart = moveStart;
+  nemesis.actionStart = actionStart;
 }
 
-/** Lets a member time out, and win its pre-votes if it needs any. Its requests for votes stay in flight. */
+/**
+ * Lets a member campaign until it has raised its term, which may take a pre-vote. Its real vote
+ * requests stay in flight.
+ */
 export async function raiseTerm(nemesis: Nemesis, member: number, voters: readonly number[]) {
   const term = nemesis.termOf(member);
-  await incite(nemesis, member);
+  await startCampaign(nemesis, member);
   await flush(nemesis, [member, ...voters], () => nemesis.termOf(member) > term);
 }
 
 /**
- * The move "echo": a member campaigns a few times, and never hears from a majority. Then it gets old answers.
- * It wins only if it counts a vote twice, or one of another term.
+ * Lets a member campaign a few times without ever hearing from a majority, and then delivers old
+ * replies to it. It can win only if it counts a vote twice, or counts a vote from another term.
  */
 export async function deliverStaleVotes(nemesis: Nemesis): Promise<void> {
   const { run, random } = nemesis;
@@ -223,11 +259,12 @@ export async function deliverStaleVotes(nemesis: Nemesis): Promise<void> {
     const [needed, ...others] = quorum;
     await flush(nemesis, [candidate, ...others]);
 
-    // The last voter that it needs may get the request, but its answer is delayed.
-    const ask = run.network.inFlight.findLast(
+    // The last voter that the candidate needs may get the request, but its reply is delayed.
+    const request = run.network.inFlight.findLast(
       ({ from, to }) => from === candidate && to === needed,
     );
-    if (ask && !nemesis.isStream && random.chance(evenChancePercent)) await nemesis.deliver(ask);
+    if (request && !nemesis.isStream && random.chance(evenChancePercent))
+      await nemesis.deliver(request);
   }
 
   await deliverStaleReplies(nemesis, candidate, () => nemesis.isLeader(candidate));

@@ -1,6 +1,9 @@
 /**
- * Draws the character of one run: which moves it makes, and how bad its network is. A bug needs a few kinds of
- * faults and is disturbed by the others, so each run leaves many of them out (swarm testing; Groce et al., 2012).
+ * Chooses the fault mix of a random run: which actions it takes, and how unreliable its network is.
+ *
+ * A bug typically needs a few kinds of fault, and the others get in its way. For example, a stale
+ * read needs an old leader that stays up, so frequent restarts would hide it. Each run therefore
+ * disables many kinds of fault entirely. This is swarm testing (Groce et al., 2012).
  */
 
 import type { JobKind } from "#checker/real-code/protocol/schema.ts";
@@ -9,7 +12,10 @@ import type { Setup } from "#checker/real-code/run/schedule.ts";
 import type { Random } from "#checker/core/random.ts";
 import type { SearchFeature, FeatureCheck } from "./features.ts";
 
-/** The moves that are one step at one member, with the weights from which a run draws each one's share. */
+/**
+ * The actions that are a single command to one member. Each run picks one of the listed weights for
+ * each action, and a weight of 0 disables the action in that run.
+ */
 const requestWeights = {
   timeout: [1, 2],
   propose: [1, 3, 5],
@@ -24,28 +30,33 @@ const requestWeights = {
   stall: [0, 0, 1, 3],
 };
 
-const moveWeights = {
+/**
+ * Adds the actions that take many steps. They are in elections.ts, fault-schedules.ts and
+ * deliveries.ts.
+ */
+const actionWeights = {
   ...requestWeights,
-  duel: [0, 1, 3],
-  echo: [0, 1, 3],
-  usurp: [0, 2, 4],
-  comeback: [0, 1, 2],
-  straggler: [0, 3, 6],
-  interlude: [0, 2, 4],
-  backlog: [0, 0, 2],
-  rare: [1, 3, 6],
+  competingCandidates: [0, 1, 3],
+  staleVotes: [0, 1, 3],
+  staleLeader: [0, 2, 4],
+  reelectedLeader: [0, 1, 2],
+  delayedFollower: [0, 3, 6],
+  staleAppends: [0, 2, 4],
+  stalledFollower: [0, 0, 2],
+  rareMessages: [1, 3, 6],
 };
 
 export type RequestName = keyof typeof requestWeights;
 export const changeNames = ["add", "addLearner", "demote", "remove"] as const;
 export type ChangeName = (typeof changeNames)[number];
-export type ActionName = keyof typeof moveWeights;
+export type ActionName = keyof typeof actionWeights;
 
-const moveNames = Object.keys(moveWeights) as ActionName[];
+const actionNames = Object.keys(actionWeights) as ActionName[];
 export const requestNames = Object.keys(requestWeights) as RequestName[];
-export const isRequestName = (move: ActionName): move is RequestName => move in requestWeights;
-const isChange = (move: ActionName): move is ChangeName =>
-  changeNames.some((name) => name === move);
+export const isRequestName = (action: ActionName): action is RequestName =>
+  action in requestWeights;
+const isChange = (action: ActionName): action is ChangeName =>
+  changeNames.some((name) => name === action);
 
 const needs: Partial<Record<ActionName, SearchFeature>> = {
   restart: "restart",
@@ -57,49 +68,54 @@ const needs: Partial<Record<ActionName, SearchFeature>> = {
   demote: "demote",
   remove: "remove",
   stall: "stall",
-  backlog: "stall",
-  straggler: "late",
+  stalledFollower: "stall",
+  delayedFollower: "late",
 };
 
-export const isActionEnabled = (may: FeatureCheck, move: ActionName): boolean =>
-  may(`random/${move}`) && may(needs[move] ?? "random");
+export const isActionEnabled = (isEnabled: FeatureCheck, action: ActionName): boolean =>
+  isEnabled(`random/${action}`) && isEnabled(needs[action] ?? "random");
 
-/** All numbers are probabilities in percent. */
+/** Every number in a fault mix is a probability, in percent. */
 export interface FaultMix {
-  /** Each move appears as often as its weight says. */
-  readonly moves: readonly ActionName[];
-  /** The jobs that wait at a stalled member. The others end at once. */
+  /** The actions to pick from, each repeated by its weight. */
+  readonly actions: readonly ActionName[];
+  /** The kinds of job that stay pending at a stalled member. Other jobs finish at once. */
   readonly slowJobs: readonly JobKind[];
-  /** That a member is stalled from the start, and that a job which ends is one that fails. */
+  /** A member is stalled from the start of the run. */
   readonly slowMember: number;
+  /** A pending job ends with an I/O error instead of succeeding. */
   readonly failure: number;
-  /** That a move reaches every member. */
+  /** An action involves all members. */
   readonly connected: number;
-  /** That the exchange of messages after a move is cut short. */
+  /** The exchange of messages after an action is cut short. */
   readonly incomplete: number;
-  /** That the next message is not the oldest, is held back, arrives twice, or is followed by an old one. */
+  /** The next message to deliver is picked at random, instead of being the oldest. */
   readonly reorder: number;
+  /** A message is held back until a later action. */
   readonly delay: number;
+  /** A message is delivered twice. */
   readonly duplicate: number;
+  /** A message is followed by an old one from an earlier action. */
   readonly stale: number;
-  /** That a member gets a request right after a message, or restarts right after it has answered one. */
+  /** A member gets a request right after a message. */
   readonly interrupt: number;
+  /** A follower restarts right after it has replied to a message. */
   readonly crash: number;
-  /** That a write or a rare message finds its member stalled. */
+  /** A member is stalled just before it gets a write or a rare message. */
   readonly stall: number;
-  /** That a change of members is asked of a follower, which may forward it. */
+  /** A membership change is submitted to a follower, which may forward it. */
   readonly forward: number;
-  /** That a campaign begins with a transfer, and not with a timeout. */
-  readonly handover: number;
-  /** That a leader gets another tick after a move. Some libraries send and apply only in a tick. */
-  readonly pump: number;
-  /** On a stream, that a connection with messages in flight breaks between two moves. */
+  /** An election is started by a leadership transfer instead of a timeout. */
+  readonly electByTransfer: number;
+  /** A leader sends another heartbeat after an action. Some libraries send and apply only in a tick. */
+  readonly extraHeartbeat: number;
+  /** On a stream, a connection with messages in flight breaks between two actions. */
   readonly disconnect: number;
 }
 
-/** Does no harm by chance. */
+/** The mix for scenarios, in which every fault is injected on purpose. */
 export const faultFreeMix: FaultMix = {
-  moves: ["propose"],
+  actions: ["propose"],
   slowJobs: [],
   slowMember: 0,
   failure: 0,
@@ -113,8 +129,8 @@ export const faultFreeMix: FaultMix = {
   crash: 0,
   stall: 0,
   forward: 0,
-  handover: 0,
-  pump: 0,
+  electByTransfer: 0,
+  extraHeartbeat: 0,
   disconnect: 0,
 };
 
@@ -128,8 +144,10 @@ const slowJobChoices: readonly (readonly JobKind[])[] = [
 ];
 
 /**
- * Once a change of members was requested, no majority is known, and some checks must end. So only some setups
- * have changes. The seed's high bits decide, since adapters choose their options by the low ones.
+ * Decides whether a run changes its membership. After the first such request, we no longer know
+ * what a majority is, which ends checks such as CommittedOnMajority. So we allow changes only if
+ * there are standby members, and in a quarter of the other runs. We use the high bits of the seed,
+ * because adapters choose their options by the low ones.
  */
 const changesMembers = ({ members, voters, seed }: Setup): boolean =>
   members > voters || seed < 2 ** 29;
@@ -137,37 +155,39 @@ const changesMembers = ({ members, voters, seed }: Setup): boolean =>
 export function chooseFaultMix(
   random: Random,
   { setup, options }: Run,
-  may: FeatureCheck,
+  isEnabled: FeatureCheck,
 ): FaultMix {
   const { network } = options.hello;
-  const moves: ActionName[] = [];
-  for (const move of moveNames) {
-    if (!isActionEnabled(may, move) || (isChange(move) && !changesMembers(setup))) continue;
-    for (let left = random.pick(moveWeights[move]); left > 0; left -= 1) moves.push(move);
+  const actions: ActionName[] = [];
+  for (const action of actionNames) {
+    if (!isActionEnabled(isEnabled, action) || (isChange(action) && !changesMembers(setup)))
+      continue;
+    for (let left = random.pick(actionWeights[action]); left > 0; left -= 1) actions.push(action);
   }
 
   const pickIf = (isPossible: boolean, percents: readonly number[]): number =>
     isPossible ? random.pick(percents) : 0;
   const mayOvertake = network !== "stream";
-  const slowJobs = may("finish") ? random.pick(slowJobChoices) : allJobs;
+  const slowJobs = isEnabled("finish") ? random.pick(slowJobChoices) : allJobs;
   return {
-    moves,
+    actions,
     slowJobs,
-    // A member whose writes wait takes no part, but one that applies late does.
+    // A member that is slow to apply entries still takes part in the run. One that cannot write
+    // would not.
     slowMember: pickIf(!slowJobs.includes("write"), [0, 0, 40]),
-    failure: pickIf(may("fail"), [0, 30]),
+    failure: pickIf(isEnabled("fail"), [0, 30]),
     connected: random.pick([10, 30, 75]),
     incomplete: random.pick([10, 40, 70]),
     reorder: pickIf(mayOvertake, [0, 0, 10, 60]),
     delay: pickIf(mayOvertake, [0, 5, 10, 30]),
-    duplicate: pickIf(network === "any" && may("late"), [0, 0, 10]),
-    stale: pickIf(mayOvertake && may("late"), [0, 0, 5, 25]),
+    duplicate: pickIf(network === "any" && isEnabled("late"), [0, 0, 10]),
+    stale: pickIf(mayOvertake && isEnabled("late"), [0, 0, 5, 25]),
     interrupt: random.pick([0, 0, 3, 10]),
-    crash: pickIf(may("restart"), [0, 0, 5, 25]),
-    stall: pickIf(may("stall"), [0, 0, 30]),
+    crash: pickIf(isEnabled("restart"), [0, 0, 5, 25]),
+    stall: pickIf(isEnabled("stall"), [0, 0, 30]),
     forward: random.pick([0, 0, 50]),
-    handover: pickIf(mayOvertake && may("transfer"), [0, 0, 50]),
-    pump: random.pick([0, 50, 80]),
+    electByTransfer: pickIf(mayOvertake && isEnabled("transfer"), [0, 0, 50]),
+    extraHeartbeat: random.pick([0, 50, 80]),
     disconnect: random.pick([0, 0, 20, 60, 100]),
   };
 }

@@ -1,6 +1,14 @@
 /**
- * The moves that take several acts. Each stages one way in which a member's knowledge goes stale: a leader is
- * replaced behind its back, returns to office, or hears from a member after a long silence.
+ * Defines the scripted fault schedules of the random search. Each sets up one way in which a
+ * member's knowledge can become stale, and then lets the member act on it.
+ *
+ * For example, a stale read needs a leader that is replaced without noticing, a write at its
+ * successor, and then a read at the old leader. Independent random actions would seldom produce all
+ * three in order. A schedule fixes the order, and leaves the members, the requests and the timing
+ * to chance.
+ *
+ * Unlike a scenario of systematic fault injection, a schedule starts from whatever state the run is
+ * in. It gives up if that state does not allow the next part.
  */
 
 import { difference } from "es-toolkit";
@@ -23,12 +31,13 @@ import type { Nemesis } from "./nemesis.ts";
 import type { RequestName } from "./fault-mix.ts";
 import { drawRequest, submitRequest } from "./requests.ts";
 
-/** How often the consequences of each late message come before the next one. */
+/** How often the replies to each delayed message are delivered before the next delayed message. */
 const followedUpPercent = 35;
 
 /**
- * The move "usurp": a leader is replaced behind its back, in the middle of a request whose answers are delayed.
- * It then gets another request, and those answers, and may be elected again.
+ * Replaces a leader without its knowledge, in the middle of a request whose replies are delayed.
+ * The old leader then gets another request, followed by those replies. This finds a leader that
+ * takes old replies as proof that it still leads.
  */
 export async function createStaleLeader(nemesis: Nemesis, leader: number): Promise<void> {
   const { random } = nemesis;
@@ -36,11 +45,12 @@ export async function createStaleLeader(nemesis: Nemesis, leader: number): Promi
   await flush(nemesis, nemesis.pickGroup(leader));
   const interrupted = drawRequest(nemesis, ["read", "add", "remove", "transfer"]);
   if (interrupted !== "read") await leaveReadOpen(nemesis, leader);
-  await requestWithoutAnswers(nemesis, interrupted, leader, nemesis.pickGroup(leader));
+  await requestWithDelayedReplies(nemesis, interrupted, leader, nemesis.pickGroup(leader));
 
-  const voters = await electRival(nemesis, [leader]);
+  const voters = await electCompetitor(nemesis, [leader]);
   if (voters === null) return;
-  // The new leader may have inherited a change that it does not know to be committed.
+  // The new leader may have inherited a membership change that it does not know to be committed. It
+  // must not accept another one yet.
   if (interrupted === "add" || interrupted === "remove")
     await submitRequest(
       nemesis,
@@ -60,7 +70,10 @@ export async function createStaleLeader(nemesis: Nemesis, leader: number): Promi
   if (random.chance(highChancePercent)) await reelect(nemesis, leader, voters[0]!);
 }
 
-/** Lets a client see what the first member of a group, a new leader, has committed. */
+/**
+ * Lets a client write or read at the group's first member, which is a new leader. Anything older is
+ * stale from then on.
+ */
 async function serveClient(nemesis: Nemesis, group: readonly number[]): Promise<void> {
   if (!nemesis.isEnabled("read") || nemesis.random.chance(evenChancePercent))
     return write(nemesis, group);
@@ -68,7 +81,10 @@ async function serveClient(nemesis: Nemesis, group: readonly number[]): Promise<
   await flush(nemesis, group);
 }
 
-/** A deposed leader hears just enough from its successor to be elected again, with its requests still open. */
+/**
+ * Elects a former leader again, while its old requests are still open. It first gets just enough
+ * messages from its successor to be electable.
+ */
 async function reelect(nemesis: Nemesis, leader: number, successor: number): Promise<void> {
   const { network } = nemesis.run;
   while (nemesis.isLeader(leader) || !nemesis.couldWin(leader)) {
@@ -81,8 +97,9 @@ async function reelect(nemesis: Nemesis, leader: number, successor: number): Pro
 }
 
 /**
- * The move "comeback": a leader's entries reach only a minority, a rival overwrites them, and the first leader is
- * elected again. Whatever it remembers of that minority, or now hears from it, is about other entries.
+ * Lets a leader's entries reach only a minority, overwrites them through a competing leader, and
+ * elects the first leader again. This finds a leader that keeps its followers' match indexes from
+ * its earlier term, or counts replies from that term. Both now refer to different entries.
  */
 export async function reelectFormerLeader(nemesis: Nemesis, leader: number): Promise<void> {
   const { random } = nemesis;
@@ -90,17 +107,17 @@ export async function reelectFormerLeader(nemesis: Nemesis, leader: number): Pro
   await leaveReadOpen(nemesis, leader);
   const minority = nemesis.pickQuorum(leader).slice(0, -1);
   for (let left = random.pick([1, 2, 3]); left > 0; left -= 1) {
-    await requestWithoutAnswers(nemesis, "propose", leader, minority);
+    await requestWithDelayedReplies(nemesis, "propose", leader, minority);
     if (random.chance(evenChancePercent)) await flush(nemesis, minority);
   }
 
-  const voters = await electRival(nemesis, minority);
+  const voters = await electCompetitor(nemesis, minority);
   if (voters === null) return;
-  const rival = voters[0]!;
-  const reached = random.chance(evenChancePercent) ? [rival, leader] : [...voters, leader];
+  const competitor = voters[0]!;
+  const reached = random.chance(evenChancePercent) ? [competitor, leader] : [...voters, leader];
   await flush(nemesis, reached);
   if (nemesis.isLeader(leader) || random.chance(evenChancePercent)) {
-    await nemesis.takeStep("timeout", rival);
+    await nemesis.takeStep("timeout", competitor);
     await flush(nemesis, reached);
   }
 
@@ -126,67 +143,83 @@ export async function reelectFormerLeader(nemesis: Nemesis, leader: number): Pro
 }
 
 /**
- * The move "interlude": a rival's entries reach only a minority, and the first leader is elected again. Before it
- * has repaired the rival's log, messages from its first term arrive there, and their answers look current.
+ * Elects a competing leader whose entries reach only a minority, and then the first leader again.
+ * Before the competitor's log has been repaired, it receives appends from the first leader's
+ * earlier term. Its replies carry the current term, so the leader may mistake them for
+ * acknowledgments of its new entries.
  */
 export async function deliverStaleTermAppends(nemesis: Nemesis, leader: number): Promise<void> {
   const { random } = nemesis;
   await catchUp(nemesis, leader);
-  await requestWithoutAnswers(nemesis, "propose", leader, nemesis.members);
+  await requestWithDelayedReplies(nemesis, "propose", leader, nemesis.members);
   if (random.chance(evenChancePercent)) await flush(nemesis, nemesis.members);
   const firstTerm = nemesis.termOf(leader);
 
-  const rival = (await electRival(nemesis, [leader]))?.[0];
-  if (rival === undefined) return;
-  if (random.chance(evenChancePercent)) await submitRequest(nemesis, "propose", rival);
+  const competitor = (await electCompetitor(nemesis, [leader]))?.[0];
+  if (competitor === undefined) return;
+  if (random.chance(evenChancePercent)) await submitRequest(nemesis, "propose", competitor);
 
-  // A leader that has restarted may know of fewer commits than its followers.
+  // After a restart, the leader's commit index may be lower than that of its followers.
   if (nemesis.isEnabled("restart") && random.chance(evenChancePercent))
     await nemesis.takeStep("restart", leader);
   await prepare(nemesis, leader);
   const quorum = nemesis.pickQuorum(leader, (id) => nemesis.isAhead(id, leader));
   if (!(await runElection(nemesis, leader, quorum, 3))) return;
   if (random.chance(evenChancePercent)) await submitRequest(nemesis, "propose", leader);
-  await tellTerm(nemesis, rival);
+  await tellTerm(nemesis, competitor);
 
   await nemesis.beginAction();
   for (let left = nemesis.isStream ? 0 : random.pick([1, 2]); left > 0; left -= 1) {
-    await deliverOld(nemesis, rival, 1, ({ from, term }) => from === leader && term === firstTerm);
+    await deliverOld(
+      nemesis,
+      competitor,
+      1,
+      ({ from, term }) => from === leader && term === firstTerm,
+    );
     await followReplies(nemesis, leader);
   }
-  // The leader may commit with the others, and then turns to the rival again.
+  // Let the leader commit with the other members first, and then contact the competitor again.
   if (random.chance(evenChancePercent)) await nemesis.beginAction();
-  const others = difference(nemesis.members, [rival]);
-  for (const group of [others, [leader, rival]]) {
+  const others = difference(nemesis.members, [competitor]);
+  for (const group of [others, [leader, competitor]]) {
     await nemesis.takeStep("timeout", leader);
     await flush(nemesis, group);
   }
 }
 
-/** Elects a member without the help of some others. Returns it and its voters, or null. */
-async function electRival(nemesis: Nemesis, avoided: readonly number[]): Promise<number[] | null> {
-  const rivals = difference(nemesis.members, avoided).filter(
+/**
+ * Elects a random member without the votes of `avoided`. Returns it and its voters, or null on
+ * failure.
+ */
+async function electCompetitor(
+  nemesis: Nemesis,
+  avoided: readonly number[],
+): Promise<number[] | null> {
+  const competitors = difference(nemesis.members, avoided).filter(
     (id) => !nemesis.isLeader(id) && nemesis.couldWin(id, avoided),
   );
-  if (rivals.length === 0) return null;
-  const rival = nemesis.random.pick(rivals);
+  if (competitors.length === 0) return null;
+  const competitor = nemesis.random.pick(competitors);
   const voters = nemesis.pickQuorum(
-    rival,
-    (id) => avoided.includes(id) || nemesis.isAhead(id, rival),
+    competitor,
+    (id) => avoided.includes(id) || nemesis.isAhead(id, competitor),
   );
-  await prepare(nemesis, rival);
+  await prepare(nemesis, competitor);
   await addDelayedCandidate(nemesis, voters);
-  return (await runElection(nemesis, rival, voters, 3)) ? voters : null;
+  return (await runElection(nemesis, competitor, voters, 3)) ? voters : null;
 }
 
-/** A read changes no log, so any plot can have one whose answers are delayed. */
+/**
+ * Sometimes starts a read whose replies are delayed. A read changes no log, so it fits into any
+ * schedule.
+ */
 async function leaveReadOpen(nemesis: Nemesis, leader: number): Promise<void> {
-  if (nemesis.faultMix.moves.includes("read") && nemesis.random.chance(evenChancePercent))
-    await requestWithoutAnswers(nemesis, "read", leader, nemesis.pickQuorum(leader));
+  if (nemesis.faultMix.actions.includes("read") && nemesis.random.chance(evenChancePercent))
+    await requestWithDelayedReplies(nemesis, "read", leader, nemesis.pickQuorum(leader));
 }
 
-/** Makes a request whose messages reach a group. What they answer is delayed. */
-async function requestWithoutAnswers(
+/** Submits a request, and delivers the resulting messages to `group`. The replies stay in flight. */
+async function requestWithDelayedReplies(
   nemesis: Nemesis,
   name: RequestName,
   member: number,
@@ -202,67 +235,72 @@ async function requestWithoutAnswers(
 }
 
 /**
- * The move "straggler": a follower is cut off in the middle of a request, and the others go on for a while. Then
- * the messages that were on their way to it or from it arrive after all.
+ * Partitions a follower in the middle of a request, and lets the others continue for a while. Then
+ * the messages that were in flight to and from it arrive after all. This finds handlers that trust
+ * an outdated message, such as the order to campaign from a leadership transfer that was given up.
  */
 export async function delayFollower(nemesis: Nemesis, leader: number): Promise<void> {
   const { run, random } = nemesis;
   const followers = run.votersOf(leader).filter((id) => id !== leader);
   if (followers.length < 2) return;
   await catchUp(nemesis, leader);
-  const straggler = random.pick(followers);
+  const follower = random.pick(followers);
 
   const start = run.nextStepId;
-  await cutOffAmidRequest(nemesis, straggler, leader);
+  await partitionDuringRequest(nemesis, follower, leader);
 
   const isHeld: DeliveryFilter = ({ from, to, cause }) =>
-    (from === straggler || to === straggler) && (cause >= start || nemesis.isStream);
+    (from === follower || to === follower) && (cause >= start || nemesis.isStream);
   if (!nemesis.isStream && random.chance(evenChancePercent))
-    await overtake(nemesis, straggler, isHeld);
-  // A member whose disk stalls handles several messages before it stores the effect of the first.
-  if (nemesis.faultMix.moves.includes("stall") && random.chance(evenChancePercent))
-    await nemesis.takeStep("stall", straggler);
-  await release(nemesis, isHeld);
-  if (!run.stalled.has(straggler)) return;
-  await nemesis.takeStep("sync", straggler);
-  await release(nemesis, isHeld);
+    await deliverNewestFirst(nemesis, follower, isHeld);
+  // With a stalled disk, the follower handles several messages before it has stored the effect of
+  // the first.
+  if (nemesis.faultMix.actions.includes("stall") && random.chance(evenChancePercent))
+    await nemesis.takeStep("stall", follower);
+  await deliverHeldMessages(nemesis, isHeld);
+  if (!run.stalled.has(follower)) return;
+  await nemesis.takeStep("sync", follower);
+  await deliverHeldMessages(nemesis, isHeld);
 }
 
-async function cutOffAmidRequest(
+async function partitionDuringRequest(
   nemesis: Nemesis,
-  straggler: number,
+  follower: number,
   leader: number,
 ): Promise<void> {
   const { run, random } = nemesis;
   const name = drawRequest(nemesis, ["transfer", "read", "add", "remove"]);
-  if (name === "transfer") await nemesis.takeStep(name, leader, straggler);
+  if (name === "transfer") await nemesis.takeStep(name, leader, follower);
   else await submitRequest(nemesis, name, leader);
   const end = run.nextStepId + random.pick([0, 0, 0, 1, 2, 4]);
-  await flush(nemesis, [leader, straggler], () => run.nextStepId >= end);
+  await flush(nemesis, [leader, follower], () => run.nextStepId >= end);
 
-  await goOnWithout(nemesis, straggler, leader, name);
+  await continueWithout(nemesis, follower, leader, name);
 }
 
-/** The others elect a new leader, or commit writes and changes, and compact their logs. */
-async function goOnWithout(
+/**
+ * Lets the other members elect a new leader, or else commit writes or membership changes and
+ * compact their logs.
+ */
+async function continueWithout(
   nemesis: Nemesis,
-  straggler: number,
+  follower: number,
   leader: number,
   lastRequest: RequestName,
 ): Promise<void> {
   const { run, random } = nemesis;
   if (random.chance(lowChancePercent)) {
-    await electRival(nemesis, [straggler]);
+    await electCompetitor(nemesis, [follower]);
     return;
   }
 
-  // The straggler may also stay in touch, so that only what is already on its way is late.
-  const staysInTouch =
+  // The follower may also stay connected, so that only the messages already in flight are delayed.
+  const staysConnected =
     lastRequest !== "propose" && !nemesis.isStream && random.chance(evenChancePercent);
-  if (staysInTouch) await nemesis.beginAction();
-  const others = run.members.filter((id) => id !== straggler || staysInTouch);
+  if (staysConnected) await nemesis.beginAction();
+  const others = run.members.filter((id) => id !== follower || staysConnected);
 
-  // A leader accepts no write until it has given up a transfer.
+  // A leader accepts no write during a leadership transfer, so wait until it gives up.
   if (lastRequest === "transfer" || random.chance(lowChancePercent))
     await passTime(nemesis, others, Math.ceil(nemesis.electionTicks / 2) + 1);
   const name = drawRequest(nemesis, ["add", "remove"]);
@@ -282,19 +320,27 @@ async function compactLogs(nemesis: Nemesis, group: readonly number[]): Promise<
       await submitRequest(nemesis, "compact", id);
 }
 
-/** Lets the newest message to a member arrive first, and its answers too. The sender then repairs a gap that is about to close. */
-async function overtake(nemesis: Nemesis, member: number, isHeld: DeliveryFilter): Promise<void> {
+/**
+ * Delivers the newest held message to a member ahead of the others, and then its replies. The
+ * sender sees a gap in the member's log, and starts to repair it although the missing entries are
+ * still on their way.
+ */
+async function deliverNewestFirst(
+  nemesis: Nemesis,
+  member: number,
+  isHeld: DeliveryFilter,
+): Promise<void> {
   const { run } = nemesis;
   const newest = run.network.inFlight.findLast(
     (message) => message.to === member && isHeld(message),
   );
   if (newest === undefined) return;
   await nemesis.deliver(newest);
-  for (const answer of run.observations.at(-1)!.sent) await nemesis.deliver(answer);
+  for (const reply of run.observations.at(-1)!.sent) await nemesis.deliver(reply);
 }
 
-/** Delivers held messages and their answers one by one, more or less in their order. */
-async function release(nemesis: Nemesis, isHeld: DeliveryFilter): Promise<void> {
+/** Delivers held messages and their replies one at a time, in order or partly shuffled. */
+async function deliverHeldMessages(nemesis: Nemesis, isHeld: DeliveryFilter): Promise<void> {
   const { run, random } = nemesis;
   const inOrder = nemesis.isStream ? 100 : random.pick([0, 70, 100]);
   const isEachFollowedUp = !nemesis.isStream && random.chance(followedUpPercent);
@@ -309,23 +355,24 @@ async function release(nemesis: Nemesis, isHeld: DeliveryFilter): Promise<void> 
 }
 
 /**
- * The move "backlog": a follower's disk stalls while it hears from its leader, and then from a rival or a successor.
- * It must judge the later messages by what it has not stored yet.
+ * Stalls a follower's disk while it receives entries from its leader, followed by messages from a
+ * candidate or a new leader. This finds a follower that ignores its unsynced entries, for example
+ * when it decides on a vote.
  */
 export async function stallDiskAcrossElections(nemesis: Nemesis, leader: number): Promise<void> {
   const { run, random } = nemesis;
-  const [follower, rival] = random.shuffle(run.votersOf(leader).filter((id) => id !== leader));
-  if (follower === undefined || rival === undefined) return;
+  const [follower, competitor] = random.shuffle(run.votersOf(leader).filter((id) => id !== leader));
+  if (follower === undefined || competitor === undefined) return;
   await catchUp(nemesis, leader);
 
-  if (!nemesis.couldWin(rival, [leader, follower]) || random.chance(evenChancePercent)) {
+  if (!nemesis.couldWin(competitor, [leader, follower]) || random.chance(evenChancePercent)) {
     await submitRequest(nemesis, "propose", leader);
     await nemesis.beginAction();
-    await raiseTerm(nemesis, rival, [follower]);
+    await raiseTerm(nemesis, competitor, [follower]);
   } else {
-    await requestWithoutAnswers(nemesis, "propose", leader, [rival]);
+    await requestWithDelayedReplies(nemesis, "propose", leader, [competitor]);
     await submitRequest(nemesis, "propose", leader);
-    await electRival(nemesis, [leader, follower]);
+    await electCompetitor(nemesis, [leader, follower]);
   }
   const start = run.nextStepId;
   await deliverDuringStall(nemesis, follower);
@@ -333,7 +380,7 @@ export async function stallDiskAcrossElections(nemesis: Nemesis, leader: number)
   await propagate(nemesis, run.members);
 }
 
-/** Lets all members hear from a leader, so that a plot begins with equal logs. */
+/** Sends a heartbeat to all members, so that a schedule starts with equal logs. */
 async function catchUp(nemesis: Nemesis, leader: number): Promise<void> {
   await nemesis.takeStep("timeout", leader);
   await flush(nemesis, nemesis.members);

@@ -1,9 +1,16 @@
-/** Says which faults, requests and parts of the search are in use, given the adapter's `ops` and `--without`. */
+/**
+ * Decides which features a search may use. A feature is a kind of fault, a kind of request, or a
+ * part of the search itself.
+ *
+ * A feature is disabled if the adapter does not list it in `ops`, if the user passes it to
+ * `--without`, or if it depends on a disabled feature. For example, `--without stall` also disables
+ * "finish", because only a stalled member has pending jobs to finish.
+ */
 
 import { optionalOps, type Hello, type OptionalOp } from "#checker/real-code/protocol/schema.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 
-/** What `--without` takes besides the adapter's `ops`, and what a screen calls it. */
+/** The names that `--without` accepts besides the adapter's `ops`, and what the output calls each. */
 export const removableParts = {
   restart: "restarts",
   late: "delayed and duplicated messages",
@@ -11,30 +18,41 @@ export const removableParts = {
   random: "random simulation",
 } as const;
 
-/** A library that is not told of a broken connection or a dead peer would be blamed for what follows. */
+/**
+ * Some commands only inform the library, for example of a broken connection. They cannot be
+ * disabled, because we would then blame the library for something that it could not know.
+ */
 const removableOps = optionalOps.filter((op) => op !== "disconnect" && op !== "suspect");
 
 export type RemovableName = keyof typeof removableParts | OptionalOp;
 export const removableNames = [...Object.keys(removableParts), ...removableOps] as RemovableName[];
 
 /**
- * "overtaking" lets a message pass an earlier one on its link, which a stream never does. The benchmark also leaves
- * out single moves of the random runs and faults of the sweep, to see what needs them.
+ * "overtaking" lets a message pass an earlier one on the same link, which a stream never does.
+ *
+ * `random/NAME` is one action of the random search, and `sweep/NAME` is one fault of systematic
+ * fault injection. Only the benchmark disables those, to see which bugs are then missed.
  */
 export type SearchFeature = RemovableName | "overtaking" | `random/${string}` | `sweep/${string}`;
 
 export type FeatureCheck = (name: SearchFeature) => boolean;
 
-/** Each of these is useless without the others that it names. A member may stop after a failed job. */
+/**
+ * The features that each feature depends on. "fail" needs "restart" because a member may shut down
+ * after an I/O error.
+ */
 const prerequisites: Partial<Record<SearchFeature, readonly SearchFeature[]>> = {
   rejoin: ["add", "remove"],
   overtaking: ["late"],
-  "random/rare": ["late"],
+  "random/rareMessages": ["late"],
   finish: ["stall"],
   fail: ["stall", "restart"],
 };
 
-/** @throws UsageError if `without` names something that the adapter lacks anyway, or leaves nothing to do. */
+/**
+ * @throws UsageError if `without` names a command that the adapter lacks, or disables the whole
+ *   search.
+ */
 export function createFeatureCheck(
   { ops, network }: Hello,
   without: readonly SearchFeature[],

@@ -1,7 +1,13 @@
 /**
- * Follows up states that look dangerous. A library that commits too early does no harm until a particular
- * member is elected by particular voters, and random moves would seldom do just that. A chase does it at once.
- * It only takes steps, so a state that looked worse than it was costs time, and causes no false alarm.
+ * Recognizes risky states, and takes the steps that would turn them into a violation.
+ *
+ * For example, suppose that a library commits an entry too early, as in Figure 8 of the Raft paper.
+ * Nothing visible goes wrong until a member without that entry is elected by just the right voters.
+ * Random actions would seldom do that, so we look for such a member after each commit, and elect
+ * it.
+ *
+ * A follow-up only takes ordinary steps. If the state was harmless after all, it wastes some time,
+ * but cannot cause a false alarm.
  */
 
 import { difference } from "es-toolkit";
@@ -17,42 +23,48 @@ import { logEndOf } from "./coverage-keys.ts";
 const maxAttempts = 5;
 
 export class FollowUps {
-  #isChasing = false;
-  #checkedCommands = 0;
-  /** The states that were already chased. */
+  #isRunning = false;
+  #checkedObservations = 0;
+  /** The risky states that were already followed up in this run. */
   readonly #tried = new Set<string>();
 
   constructor(private readonly nemesis: Nemesis) {}
 
-  /** Returns true if it has taken steps. */
-  readonly chase = (): Promise<boolean> | boolean => {
-    if (this.#isChasing || !this.nemesis.isEnabled("random/chase")) return false;
-    const pursuit = this.#hasNews()
-      ? (this.#findSuspect() ?? this.#findWeakLeader() ?? this.#findSplit() ?? this.#findShadow())
+  /** Runs a follow-up if the cluster is in a new risky state. Returns true if it did. */
+  readonly tryFollowUp = (): Promise<boolean> | boolean => {
+    if (this.#isRunning || !this.nemesis.isEnabled("random/followUp")) return false;
+    const followUp = this.#hasRelevantChange()
+      ? (this.#findElectableWithoutCommit() ??
+        this.#findLeaderWithoutMajority() ??
+        this.#findDisjointQuorums() ??
+        this.#findPendingVoteRequest())
       : null;
-    if (pursuit === null) return false;
+    if (followUp === null) return false;
 
-    this.#isChasing = true;
-    this.nemesis.usedFeatures.push("random/chase");
-    return pursuit().then(() => {
-      this.#isChasing = false;
+    this.#isRunning = true;
+    this.nemesis.usedFeatures.push("random/followUp");
+    return followUp().then(() => {
+      this.#isRunning = false;
       return true;
     });
   };
 
-  /** Only a commit, an election or a change of voters can bring about one of the states below. */
-  #hasNews(): boolean {
+  /**
+   * Only a commit, an election or a membership change can create a risky state, so we skip the
+   * search for one otherwise.
+   */
+  #hasRelevantChange(): boolean {
     const { observations } = this.nemesis.run;
-    let hasNews = false;
-    for (; this.#checkedCommands < observations.length; this.#checkedCommands += 1) {
-      const { before, after } = observations[this.#checkedCommands]!;
-      hasNews ||=
+    let hasChanged = false;
+    for (; this.#checkedObservations < observations.length; this.#checkedObservations += 1) {
+      const { before, after } = observations[this.#checkedObservations]!;
+      hasChanged ||=
         after.commit !== before.commit ||
         after.applied !== before.applied ||
         after.voters !== before.voters ||
         (after.isLeader && !before.isLeader);
     }
-    return hasNews;
+    return hasChanged;
   }
 
   #isNew(...facts: readonly (string | number)[]): boolean {
@@ -60,97 +72,113 @@ export class FollowUps {
     return this.#tried.add(facts.join()).size > size;
   }
 
-  /** A member lacks a committed entry, but looks electable. */
-  #findSuspect(): Pursuit | null {
+  /**
+   * Looks for a member that lacks a committed entry and could still win. The follow-up elects it,
+   * and overwrites the entry.
+   */
+  #findElectableWithoutCommit(): FollowUp | null {
     const { nemesis } = this;
     const { run, random } = nemesis;
-    const suspect = run.members.find((id) => {
+    const stale = run.members.find((id) => {
       const { log, applied } = run.states[id]!;
-      // Without logs, every follower looks like that until it learns of the commit.
+      // If the adapter reports no logs, we can only compare applied writes. Every follower lags in
+      // those until it learns of the commit, so we follow up only a few of these cases.
       const lacksEntry =
         log === undefined && run.raft.lastCommitted === null
           ? applied.length < run.clients.chosen.length && random.chance(lowChancePercent / 4)
           : run.raft.lacksCommitted(log);
       return lacksEntry && nemesis.couldWin(id);
     });
-    if (suspect === undefined || !this.#isNew("suspect", suspect, logEndOf(run.states[suspect]!)))
+    if (stale === undefined || !this.#isNew("electable", stale, logEndOf(run.states[stale]!)))
       return null;
 
     return async () => {
-      const voters = nemesis.pickQuorum(suspect, (id) => nemesis.isAhead(id, suspect));
-      await prepare(nemesis, suspect);
-      if (await runElection(nemesis, suspect, voters, maxAttempts)) await write(nemesis, voters);
+      const voters = nemesis.pickQuorum(stale, (id) => nemesis.isAhead(id, stale));
+      await prepare(nemesis, stale);
+      if (await runElection(nemesis, stale, voters, maxAttempts)) await write(nemesis, voters);
     };
   }
 
-  /** A member leads a term of which a majority knows nothing, so a rival could win that term too. */
-  #findWeakLeader(): Pursuit | null {
+  /**
+   * Looks for a leader whose term is unknown to a majority. The follow-up elects a second leader in
+   * that term.
+   */
+  #findLeaderWithoutMajority(): FollowUp | null {
     const { nemesis } = this;
     const { members } = nemesis;
     for (const leader of nemesis.listLeaders()) {
       const term = nemesis.termOf(leader);
       const informed = members.filter((id) => nemesis.termOf(id) >= term);
-      const rival = difference(members, informed).find((id) => nemesis.couldWin(id, informed));
-      if (rival === undefined || !this.#isNew("weak", term)) continue;
+      const competitor = difference(members, informed).find((id) => nemesis.couldWin(id, informed));
+      if (competitor === undefined || !this.#isNew("weak", term)) continue;
 
       return async () => {
         const voters = difference(members, informed);
-        for (let left = maxAttempts; left > 0 && nemesis.termOf(rival) < term; left -= 1) {
-          if (nemesis.isLeader(rival) && nemesis.isEnabled("restart"))
-            await nemesis.takeStep("restart", rival);
-          await runElection(nemesis, rival, voters, 1);
+        for (let left = maxAttempts; left > 0 && nemesis.termOf(competitor) < term; left -= 1) {
+          if (nemesis.isLeader(competitor) && nemesis.isEnabled("restart"))
+            await nemesis.takeStep("restart", competitor);
+          await runElection(nemesis, competitor, voters, 1);
         }
       };
     }
     return null;
   }
 
-  /** A voter has taken an unusual step, and a rival of its leader still waits for its answer. */
-  #findShadow(): Pursuit | null {
+  /**
+   * Looks for a voter that has just received a rare message from its leader, such as a snapshot,
+   * while a vote request of the same term is still in flight to it. The follow-up delivers the
+   * request, which shows whether the rare message made the voter forget its vote.
+   */
+  #findPendingVoteRequest(): FollowUp | null {
     const { nemesis } = this;
-    const { run, random, coverage: guide } = nemesis;
+    const { run, random, coverage } = nemesis;
     const { member: voter, delivered } = run.observations.at(-1)!;
     const leader = delivered?.from;
     if (leader === undefined || !nemesis.isLeader(leader)) return null;
-    if (!guide.hasRareType(delivered!) && !random.chance(lowChancePercent / 2)) return null;
+    if (!coverage.hasRareType(delivered!) && !random.chance(lowChancePercent / 2)) return null;
 
     const term = nemesis.termOf(leader);
-    const ask = run.network.inFlight.find(
+    const request = run.network.inFlight.find(
       ({ from, to, term: sentIn }) =>
         to === voter && from !== leader && sentIn === term && nemesis.termOf(from) === term,
     );
-    if (ask === undefined || nemesis.isStream) return null;
+    if (request === undefined || nemesis.isStream) return null;
 
     return async () => {
-      // A member that knows its leader may refuse for that reason alone.
+      // A member may refuse merely because it has heard from a leader. A restart makes it forget
+      // that.
       if (nemesis.isEnabled("restart")) await nemesis.takeStep("restart", voter);
       await nemesis.beginAction();
-      if (run.network.inFlight.includes(ask)) await nemesis.deliver(ask);
-      await flush(nemesis, [voter, ask.from]);
+      if (run.network.inFlight.includes(request)) await nemesis.deliver(request);
+      await flush(nemesis, [voter, request.from]);
     };
   }
 
-  /** A member disagrees with a leader about the voters, so that each could have a quorum without the other's. */
-  #findSplit(): Pursuit | null {
+  /**
+   * Looks for a member that disagrees with a leader about the voters, so much that their quorums
+   * need not overlap. The follow-up commits a write with one quorum, and holds an election in the
+   * other.
+   */
+  #findDisjointQuorums(): FollowUp | null {
     const { nemesis } = this;
     const { run } = nemesis;
     if (!run.hasMembershipChanges) return null;
 
     for (const leader of nemesis.listLeaders()) {
       if (nemesis.termOf(leader) < nemesis.highestTerm) continue;
-      for (const rival of run.members) {
-        const rivalVoters = run.votersOf(rival);
-        if (isSameSet(rivalVoters, run.votersOf(leader))) continue;
+      for (const competitor of run.members) {
+        const competitorVoters = run.votersOf(competitor);
+        if (isSameSet(competitorVoters, run.votersOf(leader))) continue;
 
-        const isNeededByRival = (id: number): boolean =>
-          rivalVoters.includes(id) && !nemesis.isAhead(id, rival);
-        const quorum = nemesis.pickQuorum(leader, isNeededByRival);
-        if (quorum.includes(rival) || !nemesis.couldWin(rival, quorum)) continue;
-        if (!this.#isNew("split", leader, rival, nemesis.termOf(leader))) continue;
+        const isNeededByCompetitor = (id: number): boolean =>
+          competitorVoters.includes(id) && !nemesis.isAhead(id, competitor);
+        const quorum = nemesis.pickQuorum(leader, isNeededByCompetitor);
+        if (quorum.includes(competitor) || !nemesis.couldWin(competitor, quorum)) continue;
+        if (!this.#isNew("split", leader, competitor, nemesis.termOf(leader))) continue;
 
         return async () => {
           await write(nemesis, quorum);
-          await runElection(nemesis, rival, difference(run.members, quorum), maxAttempts);
+          await runElection(nemesis, competitor, difference(run.members, quorum), maxAttempts);
         };
       }
     }
@@ -158,7 +186,7 @@ export class FollowUps {
   }
 }
 
-type Pursuit = () => Promise<void>;
+type FollowUp = () => Promise<void>;
 
 /** Lets the first member of a group, which leads, commit a write with the others. */
 export async function write(nemesis: Nemesis, group: readonly number[]): Promise<void> {
@@ -178,30 +206,42 @@ export async function write(nemesis: Nemesis, group: readonly number[]): Promise
   }
 }
 
-/** Reads at a leader that has applied less than a client has seen. The read's own messages go first. */
+/**
+ * Sometimes reads at a leader that has applied fewer writes than a client has already seen. If it
+ * serves the read from that state, the read is stale. We deliver the read's own messages first, so
+ * that the leader does not catch up in time.
+ */
 export async function followUpWithRead(
   nemesis: Nemesis,
   percent = evenChancePercent,
 ): Promise<void> {
   const { run, random } = nemesis;
-  if (!nemesis.isEnabled("random/chase") || !nemesis.isEnabled("read")) return;
-  const suspect = nemesis
+  if (!nemesis.isEnabled("random/followUp") || !nemesis.isEnabled("read")) return;
+  const stale = nemesis
     .listLeaders()
     .find((id) => run.states[id]!.applied.length < run.clients.seenLength);
-  if (suspect === undefined || !random.chance(percent)) return;
+  if (stale === undefined || !random.chance(percent)) return;
 
-  const { actionStart: moveStart } = nemesis;
+  const { actionStart } = nemesis;
   nemesis.actionStart = run.nextStepId;
-  if (nemesis.termOf(suspect) < nemesis.highestTerm) {
-    await readAtOldLeader(nemesis, suspect);
+  if (nemesis.termOf(stale) < nemesis.highestTerm) {
+    await readAtOldLeader(nemesis, stale);
   } else {
-    await readAtNewLeader(nemesis, suspect, moveStart);
+    await readAtNewLeader(nemesis, stale, actionStart);
   }
-  nemesis.actionStart = moveStart;
+  nemesis.actionStart = actionStart;
 }
 
-/** Reads at a leader that has committed nothing yet, or at a follower that then learns of no commit. */
-async function readAtNewLeader(nemesis: Nemesis, leader: number, moveStart: number): Promise<void> {
+/**
+ * Reads at a new leader that has not yet committed an entry of its term, and so does not know the
+ * commit index. Alternatively, reads at a follower, which gets the leader's reply but no news of
+ * commits.
+ */
+async function readAtNewLeader(
+  nemesis: Nemesis,
+  leader: number,
+  actionStart: number,
+): Promise<void> {
   const { run, random } = nemesis;
   const quorum = nemesis.pickQuorum(leader);
   if (random.chance(evenChancePercent)) {
@@ -220,21 +260,24 @@ async function readAtNewLeader(nemesis: Nemesis, leader: number, moveStart: numb
   await submitRequest(nemesis, "read", reader);
   for (const forwarded of run.observations.at(-1)!.sent) await nemesis.deliver(forwarded);
 
-  nemesis.actionStart = moveStart;
+  nemesis.actionStart = actionStart;
   await flush(
     nemesis,
     run.members.filter((id) => id !== reader),
   );
-  const answer = run.network.inFlight.findLast(({ from, to }) => from === leader && to === reader);
-  if (answer !== undefined) await nemesis.deliver(answer);
+  const reply = run.network.inFlight.findLast(({ from, to }) => from === leader && to === reader);
+  if (reply !== undefined) await nemesis.deliver(reply);
 }
 
-/** Reads among the members that do not know that their leader was deposed. It then gets their old answers. */
+/**
+ * Reads at a stale leader, or at a follower that still follows it. We then deliver old replies to
+ * the leader, which it must not take as confirmation that it still leads.
+ */
 export async function readAtOldLeader(nemesis: Nemesis, leader: number): Promise<void> {
   const { run, random } = nemesis;
   const unaware = run.members.filter((id) => nemesis.termOf(id) <= nemesis.termOf(leader));
   const id = run.nextRequest;
-  const isAnswered = (): boolean => run.clients.lastAnsweredRead >= id;
+  const isServed = (): boolean => run.clients.lastAnsweredRead >= id;
 
   for (let left = random.pick([1, 1, 2]); left > 0; left -= 1)
     await submitRequest(
@@ -247,6 +290,6 @@ export async function readAtOldLeader(nemesis: Nemesis, leader: number): Promise
     await nemesis.takeStep("timeout", leader);
     await flush(nemesis, unaware);
   }
-  if (random.chance(evenChancePercent)) await deliverStaleReplies(nemesis, leader, isAnswered);
+  if (random.chance(evenChancePercent)) await deliverStaleReplies(nemesis, leader, isServed);
   await flush(nemesis, unaware);
 }

@@ -1,6 +1,11 @@
 /**
- * Decides when a run's faults stop, and what its recovery must achieve. A recovery costs as much as a short run,
- * and most begin in a few ordinary states. So the more unusual a cluster is, the likelier it has to recover now.
+ * Decides when a run stops its faults and checks liveness, and which goals that check has.
+ *
+ * A liveness check costs as much as a short run, and most of them would start from a few ordinary
+ * states. A library gets stuck in unusual ones, for example when the only member with the best log
+ * is two terms behind. So we classify the cluster's state with *coverage keys*, and count the
+ * checks that have started from each key. The rarer the state, the more likely we are to check it
+ * now.
  */
 
 import { difference, minBy, range } from "es-toolkit";
@@ -22,16 +27,20 @@ import type { Nemesis } from "./nemesis.ts";
 import { isActionEnabled, requestNames } from "./fault-mix.ts";
 import { submitRequest } from "./requests.ts";
 
-/** The incident takes as long as a whole run. */
-const incidentPercent = 70;
+/** How many final liveness checks also test a disruptive rejoin, which takes as long as a whole run. */
+const rejoinPercent = 70;
 
-/** Recovers if few recoveries have begun in such a cluster. Returns whether it has. */
+/**
+ * Runs a liveness check if few have started from a state like this one. Returns true if it did,
+ * which ends the run.
+ */
 export async function recoverIfUnusual(nemesis: Nemesis): Promise<boolean> {
-  const { run, random, coverage: guide } = nemesis;
-  const { down, restarted, compacts, shapes, earlier } = pickLastFault(nemesis);
-  if (random.drawInteger(1 + earlier ** 3) > 0) return false;
+  const { run, random, coverage } = nemesis;
+  const { down, restarted, compacts, coverageKeys, earlierChecks } = pickLastFault(nemesis);
+  if (random.drawInteger(1 + earlierChecks ** 3) > 0) return false;
 
-  for (const shape of shapes) guide.recoveries.set(shape, (guide.recoveries.get(shape) ?? 0) + 1);
+  for (const key of coverageKeys)
+    coverage.recoveries.set(key, (coverage.recoveries.get(key) ?? 0) + 1);
   for (const member of restarted) await nemesis.takeStep("restart", member);
   if (compacts) for (const member of nemesis.members) await nemesis.takeStep("compact", member);
   const tasks = drawTasks(nemesis, () => lowChancePercent / 2);
@@ -39,87 +48,113 @@ export async function recoverIfUnusual(nemesis: Nemesis): Promise<boolean> {
   return true;
 }
 
-/** Ends a run that has made all of its moves. */
+/**
+ * Ends a run that has taken all of its actions with a liveness check, which has up to two further
+ * goals.
+ */
 export async function recoverWithTasks(nemesis: Nemesis): Promise<void> {
   const { run, random } = nemesis;
-  if (random.chance(evenChancePercent)) await disturbLastRequest(nemesis);
+  if (random.chance(evenChancePercent)) await interruptLastRequest(nemesis);
   const down = random.chance(evenChancePercent) ? pickLastFault(nemesis).down : [];
 
-  const tasks = random.shuffle(listTasks(nemesis)).slice(0, 2);
-  if (random.chance(incidentPercent)) tasks.splice(1, 1, "incident");
+  const tasks = random.shuffle(listLivenessGoals(nemesis)).slice(0, 2);
+  if (random.chance(rejoinPercent)) tasks.splice(1, 1, "incident");
   await recover(run, { seed: drawSeed(random), down, tasks });
 }
 
-/** An election mends most of what a leader can get stuck in, so the last fault should hit a request at the leader. */
-async function disturbLastRequest(nemesis: Nemesis): Promise<void> {
-  const { random, isEnabled: may } = nemesis;
+/**
+ * Submits a request to the leader, and loses some or all of its messages. A leader can get stuck
+ * waiting for those. A later election would repair that, so it must be the last fault of the run.
+ */
+async function interruptLastRequest(nemesis: Nemesis): Promise<void> {
+  const { random, isEnabled } = nemesis;
   const leader = nemesis.findNewestLeader();
   if (leader === undefined) return;
 
   await nemesis.beginAction();
   const name = random.pick(
-    requestNames.filter((each) => isActionEnabled(may, each) && each !== "restart"),
+    requestNames.filter((each) => isActionEnabled(isEnabled, each) && each !== "restart"),
   );
   await submitRequest(nemesis, name, leader);
   if (random.chance(evenChancePercent)) await propagate(nemesis, nemesis.pickGroup(leader));
   await nemesis.beginAction();
 }
 
-/** Only a further change shows whether a cluster can still leave its joint configuration. */
+/**
+ * Picks the goals of a liveness check, each with the probability `percentOf(goal)`. In a joint
+ * configuration, the goals always include a membership change, because only that shows whether the
+ * cluster can still leave it.
+ */
 export function drawTasks(
   nemesis: Nemesis,
-  percentOf: (task: LivenessGoalName) => number,
+  percentOf: (goal: LivenessGoalName) => number,
 ): LivenessGoalName[] {
   const isJoint = nemesis.run.states.some(({ outgoing }) => outgoing?.length);
-  return listTasks(nemesis).filter(
-    (task) => (task === "change" && isJoint) || nemesis.random.chance(percentOf(task)),
+  return listLivenessGoals(nemesis).filter(
+    (goal) => (goal === "change" && isJoint) || nemesis.random.chance(percentOf(goal)),
   );
 }
 
-/** Those that may bring a new leader come last. */
-function listTasks({ isEnabled: may, run }: Nemesis): LivenessGoalName[] {
+/**
+ * Lists the possible goals. Those that may change the leader come last, since a new leader would
+ * hide that the old one was stuck.
+ */
+function listLivenessGoals({ isEnabled, run }: Nemesis): LivenessGoalName[] {
   const tasks: LivenessGoalName[] = ["stay"];
-  if (may("read")) tasks.push("read");
-  if (may("add") || may("remove")) tasks.push("change");
+  if (isEnabled("read")) tasks.push("read");
+  if (isEnabled("add") || isEnabled("remove")) tasks.push("change");
   if (run.options.hello.forwards?.length) tasks.push("forward");
-  if (may("transfer")) tasks.push("transfer");
+  if (isEnabled("transfer")) tasks.push("transfer");
   return tasks;
 }
 
+/** The faults that we apply just before a liveness check, to make its initial state more unusual. */
 interface LastFault {
-  /** A majority must be enough, so a minority may stay down. */
+  /** A minority that stays down. The others must recover without it. */
   readonly down: readonly number[];
-  /** A leader's heartbeats mend much, so the recovery may have to do without them. */
+  /**
+   * Leaders to restart. Their heartbeats would repair most states, so some checks must start
+   * without them.
+   */
   readonly restarted: readonly number[];
-  /** Whether all take a snapshot, from which whoever lags must then learn of the changes of members. */
+  /**
+   * Whether all members compact their logs. A lagging member must then learn of membership changes
+   * from a snapshot.
+   */
   readonly compacts: boolean;
-  /** Those of the cluster and of its members. */
-  readonly shapes: readonly string[];
-  /** The number of recoveries that have begun with the rarest of these. */
-  readonly earlier: number;
+  /**
+   * The coverage keys of the resulting state: one for the cluster, and one for each member in an
+   * unusual role.
+   */
+  readonly coverageKeys: readonly string[];
+  /** The number of liveness checks that have started from the rarest of these keys. */
+  readonly earlierChecks: number;
 }
 
-/** Picks the last fault, or none, that leaves the most unusual cluster. */
+/** Picks the combination of faults, possibly none, that leaves the cluster in the rarest state. */
 export function pickLastFault(nemesis: Nemesis): LastFault {
-  const { run, coverage: guide, isEnabled: may } = nemesis;
+  const { run, coverage, isEnabled } = nemesis;
   const leaders = nemesis.listLeaders();
-  const restarts = leaders.length > 0 && may("restart") ? [[], leaders] : [[]];
-  const compactions = run.hasMembershipChanges && may("compact") ? [false, true] : [false];
+  const restarts = leaders.length > 0 && isEnabled("restart") ? [[], leaders] : [[]];
+  const compactions = run.hasMembershipChanges && isEnabled("compact") ? [false, true] : [false];
 
   const choices = [[], ...listMinorities(nemesis)].flatMap((down) =>
     restarts.flatMap((restarted) => {
       const cluster = classifyCluster(nemesis, down, restarted);
       const hasLeader = restarted.length === 0 && leaders.some((id) => !down.includes(id));
       return compactions.map((compacts) => {
-        const shapes = [cluster, ...classifyRoles(nemesis, down, hasLeader, compacts)];
-        const earlier = Math.min(...shapes.map((shape) => guide.recoveries.get(shape) ?? 0));
-        return { down, restarted, compacts, shapes, earlier };
+        const coverageKeys = [cluster, ...classifyRoles(nemesis, down, hasLeader, compacts)];
+        const earlierChecks = Math.min(
+          ...coverageKeys.map((key) => coverage.recoveries.get(key) ?? 0),
+        );
+        return { down, restarted, compacts, coverageKeys, earlierChecks };
       });
     }),
   );
-  return minBy(choices, ({ earlier }) => earlier)!;
+  return minBy(choices, ({ earlierChecks }) => earlierChecks)!;
 }
 
+/** Lists some sets of members that can stay down without costing the others their quorum. */
 function listMinorities({ run, random, members }: Nemesis): number[][] {
   const { voters } = run.setup;
   const size = Math.floor((voters - 1) / 2);
@@ -136,8 +171,9 @@ function listMinorities({ run, random, members }: Nemesis): number[][] {
 }
 
 /**
- * Describes each running member that a change concerns: what it is to the member with the best log, what it takes
- * itself for, whether it lags, whether a quorum needs it, and whether others are as ill informed.
+ * Returns a coverage key for each running member that a membership change affects. The key has the
+ * member's role according to the best log, its role according to itself, whether it lags, whether a
+ * quorum needs it, and whether several members have outdated voters.
  */
 function classifyRoles(
   nemesis: Nemesis,
@@ -152,27 +188,28 @@ function classifyRoles(
     nemesis.isAhead(a, b) || (!nemesis.isAhead(b, a) && states[a]!.commit! > states[b]!.commit!);
   const newest = running.reduce((best, id) => (isNewer(id, best) ? id : best));
   const view = states[newest]!;
-  const dissenters = running.filter((id) => !isSameSet(states[id]!.voters, view.voters));
+  const withOtherVoters = running.filter((id) => !isSameSet(states[id]!.voters, view.voters));
 
   return running.flatMap((id) => {
     const roles = [view, states[id]!].map((state) => nameRole(state, id));
-    if (roles[0] === roles[1] && (roles[0] === "voter" || roles[0] === "stranger")) return [];
+    if (roles[0] === roles[1] && (roles[0] === "voter" || roles[0] === "outsider")) return [];
     const lag = nemesis.isAhead(newest, id) ? 1 + Number(compacts) : 0;
     const isNeeded = !isQuorumOf(view, difference(running, [id]));
-    return [`${roles.join()} ${lag} ${isNeeded} ${hasLeader} ${dissenters.length > 1}`];
+    return [`${roles.join()} ${lag} ${isNeeded} ${hasLeader} ${withOtherVoters.length > 1}`];
   });
 }
 
 function nameRole(state: MemberState, id: number): string {
   if (!listAllVoters(state).includes(id))
-    return state.learners?.includes(id) ? "learner" : "stranger";
+    return state.learners?.includes(id) ? "learner" : "outsider";
   if (!state.voters!.includes(id)) return "outgoing";
   return state.outgoing?.length && !state.outgoing.includes(id) ? "incoming" : "voter";
 }
 
 /**
- * Says which kinds of member run: leaders or not, with the best log or not, and how many terms behind. If a leader
- * has yet to commit an entry, it also says among how many voters.
+ * Returns a coverage key for the cluster as a whole. It says which kinds of member are running:
+ * leader or not, with the best log or not, and how many terms behind. If a leader has an
+ * uncommitted entry, the key also has its number of voters.
  */
 function classifyCluster(
   nemesis: Nemesis,
@@ -192,6 +229,6 @@ function classifyCluster(
     if (isLeader && hasOpenEntry(nemesis.run.states[id]!))
       awaitedVoters = nemesis.run.votersOf(id).length;
   }
-  // The first message shows how elections begin with the options of this run, as with a pre-vote.
+  // The type of the run's first message stands in for the library's options, such as PreVote.
   return `${kinds} ${awaitedVoters} ${down.length > 0} ${nemesis.run.network.sent[0]?.type}`;
 }

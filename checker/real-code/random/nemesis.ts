@@ -1,9 +1,14 @@
 /**
- * The state that the moves of one run share, and their smallest parts: a step, a delivery, a choice of members.
+ * Provides the building blocks of all actions: taking a step, delivering a message, and choosing
+ * members. As in Jepsen, the *nemesis* is the part of a test that causes the faults.
  *
- * A run is a sequence of *moves*, such as "elect somebody" or "let the leader write". Each reaches only some
- * members, and only its own messages flow. What it leaves in flight is delayed, until a later move picks it.
- * The moves know what Raft's safety rests on (terms, logs and majorities), but no type of message.
+ * There is no separate command for losing or delaying a message. Instead, each action involves only
+ * some members, and delivers only the messages that were sent since it began. Everything else stays
+ * in flight, until a later action picks it or the run ends. For example, an election among n1 and
+ * n2 leaves n1's vote request to n3 in flight, and n3 may receive it three terms later.
+ *
+ * The nemesis knows about terms, logs and majorities, on which Raft's safety rests. It knows no
+ * type of message, so it works with any library.
  */
 
 import { maxBy } from "es-toolkit";
@@ -18,9 +23,9 @@ import type { CoverageMap } from "./coverage-map.ts";
 import type { SearchFeature, FeatureCheck } from "./features.ts";
 import { chooseFaultMix, type FaultMix } from "./fault-mix.ts";
 
-/** Older messages count as lost. */
+/** Delayed messages beyond this number are dropped, oldest first, to keep long runs fast. */
 const maxDelayed = 120;
-/** A member whose jobs cause each other without end must not stop the run. */
+/** Bounds the work after one step, in case each job of a member starts another one forever. */
 const maxJobsPerStep = 20;
 
 /** A step that is about to be taken. */
@@ -32,20 +37,26 @@ export interface PlannedStep {
   readonly job?: Job;
 }
 
-/** A run that is about to begin. */
+/** A run that has been set up. `drive` takes its steps. */
 export interface PlannedRun {
   readonly nemesis: Nemesis;
   readonly drive: () => Promise<void>;
 }
 
 export class Nemesis {
-  /** The moves and chases so far, from which the benchmark learns what has found a bug. */
+  /** The actions and faults used so far. The benchmark reads them to tell what found a bug. */
   readonly usedFeatures: SearchFeature[] = [];
-  /** The ID of the current move's first step. */
+  /** The ID of the current action's first step. Messages that were sent before it count as delayed. */
   actionStart = 0;
-  /** Whether voters have ignored a candidate, so that elections must first let their leases expire. */
+  /**
+   * True once voters have ignored a candidate in this run. The library then probably has leases, as
+   * with CheckQuorum, and later elections start by letting those expire.
+   */
   hasSeenLease = false;
-  /** Looks for a chance to do harm after a step, and takes it. It returns true if it has taken steps. */
+  /**
+   * Called after a step, to follow up a risky state (follow-ups.ts). Returns true if it took any
+   * steps.
+   */
   followUp: () => Promise<boolean> | boolean = () => false;
 
   constructor(
@@ -64,7 +75,10 @@ export class Nemesis {
     return this.run.network.kind === "stream";
   }
 
-  /** Whether an election may restart members, which ends their leases and their offices at once. */
+  /**
+   * Whether setting up an election may restart members, which is the quickest way to end a lease or
+   * a leadership.
+   */
   get mayRestart(): boolean {
     return this.isEnabled("restart");
   }
@@ -74,23 +88,29 @@ export class Nemesis {
   }
 
   takeStep(op: StepOp, member: number, arg = 0): Promise<void> {
-    return this.#takeWithJobs({ op, member, arg });
+    return this.#takeStepAndFinishJobs({ op, member, arg });
   }
 
   deliver(message: RunMessage): Promise<void> {
-    return this.#takeWithJobs({ op: "deliver", member: message.to, message });
+    return this.#takeStepAndFinishJobs({ op: "deliver", member: message.to, message });
   }
 
   endJob(member: number, job: Job, op: "finish" | "fail"): Promise<void> {
-    return this.#takeWithJobs({ op, member, job });
+    return this.#takeStepAndFinishJobs({ op, member, job });
   }
 
-  /** Whether a message is kept from arriving with the others of its move. */
+  /**
+   * Whether a partition or a delay holds the message back. Only scenarios do that
+   * (scenario-driver.ts).
+   */
   isHeld(_message: RunMessage): boolean {
     return false;
   }
 
-  /** Whether a job of a stalled member has to wait. */
+  /**
+   * Whether a job of a stalled member must stay pending. The other jobs are finished after each
+   * step.
+   */
   protected isSlow(_member: number, job: Job): boolean {
     return this.faultMix.slowJobs.includes(job.kind);
   }
@@ -99,7 +119,7 @@ export class Nemesis {
     return this.run.stalled.has(member) && this.faultMix.slowJobs.includes("write");
   }
 
-  #takeWithJobs(input: PlannedStep): Promise<void> {
+  #takeStepAndFinishJobs(input: PlannedStep): Promise<void> {
     const taken = this.take(input);
     if (!this.run.stalled.has(input.member)) return taken;
     return taken.then(() => this.finishJobs(input.member));
@@ -114,14 +134,15 @@ export class Nemesis {
     }
   }
 
-  /** Takes a step, and tells the guide of a delivery. */
+  /** Takes a step. If it is a delivery, also records it in the coverage map. */
   protected async take(input: PlannedStep): Promise<void> {
-    const { run, coverage: guide } = this;
-    const deliveries = input.message && guide.noteDelivery(run, input.message);
+    const { run, coverage } = this;
+    const deliveries = input.message && coverage.noteDelivery(run, input.message);
     await this.give(input);
-    if (deliveries) guide.noteEffect(deliveries, run.observations.at(-1)!);
+    if (deliveries) coverage.noteEffect(deliveries, run.observations.at(-1)!);
   }
 
+  /** Sends the step to the adapter, and does nothing else. */
   protected give({ op, member, arg, message, job }: PlannedStep): Promise<void> {
     const seed = drawSeed(this.random);
     if (message) return this.run.deliver(message, seed);
@@ -129,7 +150,12 @@ export class Nemesis {
     return this.run.takeNewStep(op, member, seed, arg);
   }
 
-  /** Delays all that is in flight. A stream cannot be overtaken, so its connections may break instead. */
+  /**
+   * Starts a new action, which delays every message that is now in flight.
+   *
+   * On a stream, a new message cannot overtake an old one, so the old ones would arrive with the
+   * new action after all. The only way to be rid of them is to break their connection.
+   */
   async beginAction(): Promise<void> {
     const { network } = this.run;
     this.actionStart = this.run.nextStepId;
@@ -171,31 +197,42 @@ export class Nemesis {
     return hasBetterLog(this.run.states[member]!, this.run.states[other]!);
   }
 
-  /** Tests whether a majority of a member's own voters could vote for it, without those that are `unavailable`. */
+  /**
+   * Tests whether a member could be elected: a majority of its voters, not counting those that are
+   * `unavailable`, have logs that are no better than its own.
+   */
   couldWin(member: number, unavailable: readonly number[] = []): boolean {
     const voters = this.run.votersOf(member);
     const willing = voters.filter((id) => !unavailable.includes(id) && !this.isAhead(id, member));
     return voters.includes(member) && 2 * willing.length > voters.length;
   }
 
-  /** Returns a member, and just enough of its voters for a majority. */
-  pickQuorum(member: number, isShunned: (id: number) => boolean = () => false): number[] {
+  /**
+   * Returns the member, followed by just enough of its voters for a majority. Voters for which
+   * `isAvoided` is true are picked last.
+   */
+  pickQuorum(member: number, isAvoided: (id: number) => boolean = () => false): number[] {
     const voters = this.run.votersOf(member);
     const others = this.random.shuffle(voters.filter((id) => id !== member));
-    const byFavor = (a: number, b: number): number => Number(isShunned(a)) - Number(isShunned(b));
-    others.sort(byFavor);
+    const avoidedLast = (a: number, b: number): number =>
+      Number(isAvoided(a)) - Number(isAvoided(b));
+    others.sort(avoidedLast);
     const needed = Math.floor(voters.length / 2) + (voters.includes(member) ? 0 : 1);
     const quorum = [member, ...others.slice(0, needed)];
 
-    // Whether a library wrongly does without the old half of a joint configuration shows only if that is left out.
+    // A joint configuration also needs a majority of the outgoing voters. Half of the time we omit
+    // them, to find a library that forgets this.
     const state = this.run.states[member]!;
     if (!state.outgoing?.length || this.random.chance(evenChancePercent)) return quorum;
-    for (const id of this.random.shuffle(state.outgoing).sort(byFavor))
+    for (const id of this.random.shuffle(state.outgoing).sort(avoidedLast))
       if (!quorum.includes(id) && !isQuorumOf(state, quorum)) quorum.push(id);
     return quorum;
   }
 
-  /** Picks the members that a move at `member` reaches. */
+  /**
+   * Picks the members that take part in an action at `member`: all, a quorum, a pair, or a random
+   * subset.
+   */
   pickGroup(member: number): readonly number[] {
     const { random, members } = this;
     if (random.chance(this.faultMix.connected)) return members;

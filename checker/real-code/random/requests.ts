@@ -1,13 +1,25 @@
-/** The moves that are one request, or one fault, at one member. */
+/**
+ * Submits one kind of request to one member, such as a write, a restart or a membership change, and
+ * chooses its arguments.
+ *
+ * Requests often come in bursts, because limits are where bugs hide. For example, a library may
+ * handle one membership change correctly, but accept a second one before the first has committed.
+ */
 
 import type { StepOp } from "#checker/real-code/run/schedule.ts";
 import { lowChancePercent, evenChancePercent } from "#checker/core/random.ts";
 import type { Nemesis } from "./nemesis.ts";
 import { changeNames, isRequestName, type ChangeName, type RequestName } from "./fault-mix.ts";
 
-/** The largest burst fills a window of unanswered appends. */
+/**
+ * The sizes of a burst of writes, each repeated by its weight. The largest fills a leader's window
+ * of unacknowledged appends.
+ */
 const writesPerRequest = [1, 1, 1, 1, 1, 1, 2, 2, 2, 4, 4, 10];
-/** One change at a time is safe, so the library must refuse or postpone the others. */
+/**
+ * Likewise for membership changes. Only one at a time is safe, so the library must refuse or
+ * postpone the rest.
+ */
 const changesPerRequest = [1, 1, 1, 2, 2, 2, 2, 2, 2, 12];
 
 export async function submitRequest(
@@ -37,7 +49,8 @@ export async function submitRequest(
     case "remove":
       for (let left = random.pick(changesPerRequest); left > 0; left -= 1)
         await changeMembers(nemesis, name, member);
-      // A library may combine changes of different kinds into a joint one.
+      // Sometimes add a change of another kind, which the library may combine with these into a
+      // joint configuration.
       if (random.chance(lowChancePercent))
         await changeMembers(nemesis, random.pick(changeNames.filter(nemesis.isEnabled)), member);
       return;
@@ -48,34 +61,30 @@ export async function submitRequest(
   }
 }
 
-/** Ends one of the jobs that a stalled member waits for, or the whole stall. */
+/** Ends one pending job of a stalled member, perhaps with an error, or else ends the whole stall. */
 export async function resumeIo(nemesis: Nemesis, member: number): Promise<void> {
-  const { run, random, faultMix: profile } = nemesis;
+  const { run, random, faultMix } = nemesis;
   const { jobs } = run.states[member]!;
   if (jobs.length === 0 || !nemesis.isEnabled("finish") || random.chance(evenChancePercent))
     return nemesis.takeStep("sync", member);
 
   const job = random.pick(jobs);
-  const fails = job.canFail && random.chance(profile.failure);
+  const fails = job.canFail && random.chance(faultMix.failure);
   await nemesis.endJob(member, job, fails ? "fail" : "finish");
   if (run.states[member]!.isStopped) await nemesis.takeStep("restart", member);
 }
 
-/** Lists those for whom a member may be asked to make a change. */
-export function listTargets(
-  { run, isEnabled: may }: Nemesis,
-  op: ChangeName,
-  member: number,
-): number[] {
+/** Lists the members that a membership change may name, given the configuration as `member` sees it. */
+export function listTargets({ run, isEnabled }: Nemesis, op: ChangeName, member: number): number[] {
   const learners = op === "add" || op === "demote" ? [] : (run.states[member]!.learners ?? []);
   const present = [...run.votersOf(member), ...learners];
   if (op === "add" || op === "addLearner") {
     const mayJoin = (id: number): boolean =>
-      run.removed.has(id) ? may("rejoin") : id > run.setup.voters;
+      run.removed.has(id) ? isEnabled("rejoin") : id > run.setup.voters;
     return run.members.filter((id) => !present.includes(id) && mayJoin(id));
   }
 
-  // One of the first voters always stays.
+  // Never remove the last of the initial voters.
   const staying = run.members.filter((id) => id <= run.setup.voters && !run.removed.has(id));
   return run.members.filter((id) => present.includes(id) && staying.some((other) => other !== id));
 }
@@ -91,14 +100,19 @@ async function changeMembers(nemesis: Nemesis, op: ChangeName, member: number): 
   if (!isForwarded) await nemesis.takeStep(op, member, target);
 }
 
-/** A change that repeats the last one does nothing, and one that removes its leader ends all that could follow. */
+/**
+ * Picks the member to add or remove. It avoids the target of the previous change, since repeating
+ * that has no effect. It often avoids the leader too, since a removed leader accepts no further
+ * requests.
+ */
 function pickTarget(
-  { run, random, coverage: guide }: Nemesis,
+  { run, random, coverage }: Nemesis,
   possible: readonly number[],
   leader: number,
 ): number {
-  // A member's removal may overtake an unusual message to it.
-  const awaited = run.network.inFlight.findLast((message) => guide.hasRareType(message))?.to;
+  // Prefer a member to which a rare message, such as a snapshot, is in flight. The change then
+  // races with it.
+  const awaited = run.network.inFlight.findLast((message) => coverage.hasRareType(message))?.to;
   const last = run.steps.findLast(({ op }) => op === "add" || op === "remove")?.arg;
   const fresh = possible.filter((id) => id !== last);
   if (fresh.includes(awaited!) && random.chance(evenChancePercent)) return awaited!;
@@ -107,7 +121,7 @@ function pickTarget(
   return random.pick([preferred, fresh, possible].find((ids) => ids.length > 0)!);
 }
 
-/** Makes a request of another member. Returns whether that has passed it on to the leader. */
+/** Submits a request to a follower. Returns true if the follower forwarded it to the leader. */
 async function forward(
   nemesis: Nemesis,
   op: StepOp,
@@ -124,13 +138,13 @@ async function forward(
   return message !== undefined;
 }
 
-/** Draws a write or one of these requests, each as likely as in the run's profile. */
+/** Picks a write or one of `others`, with the weights of the run's fault mix. */
 export const drawRequest = (
-  { random, faultMix: profile }: Nemesis,
+  { random, faultMix }: Nemesis,
   others: readonly RequestName[],
 ): RequestName =>
   random.pick(
-    profile.moves
+    faultMix.actions
       .filter(isRequestName)
       .filter((name) => name === "propose" || others.includes(name)),
   );

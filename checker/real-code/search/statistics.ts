@@ -5,7 +5,7 @@ import { recordRun } from "#checker/real-code/failures/record.ts";
 import type { OptionalField } from "#checker/real-code/run/properties.ts";
 import type { Observation, RecoveryCost, Run } from "#checker/real-code/run/run.ts";
 import {
-  exerciseTests,
+  activityTests,
   riskySituations,
   visitEffects,
   type Effect,
@@ -21,8 +21,8 @@ export interface WorstCase {
 const maxNames = 100;
 const minIdleRestarts = 10;
 
-const exerciseEntries = Object.entries(exerciseTests) as [
-  keyof typeof exerciseTests,
+const exerciseEntries = Object.entries(activityTests) as [
+  keyof typeof activityTests,
   (effect: Effect) => boolean,
 ][];
 

@@ -225,7 +225,7 @@ slowTest(
       /which tried [\d,]+ of the [\d,]+ cases found so far \(\d+%\)\. The cases apply \d+ kinds of fault/,
     );
     expect(unwrap(out)).toMatch(
-      /Not reached - The scenarios .*"catching up by snapshot".* A snapshot that arrives/,
+      /Not reached - The scenarios .*"catching up by snapshot".* A member installs a snapshot/,
     );
     const missed = injectionScenarios.filter(({ name }) => unwrap(out).includes(`"${name}"`));
     expect(unwrap(out)).toContain(
@@ -245,7 +245,7 @@ slowTest("the screen says which sizes were swept, and why a scenario was not", a
   const alone = await screenOf("--steps 6000 --members 1");
   expect(alone).toMatch(/in \d+ scenarios, with 1 voter\./);
   expect(alone).toMatch(/membership changes.* transfers, because --members allows only one member/);
-  expect(alone).not.toMatch(/a new leader while|overwritten|a snapshot that arrives/);
+  expect(alone).not.toMatch(/new leader is elected while|overwritten|installs a snapshot/);
   expect(await screenOf("--steps 1500")).toMatch(
     /The scenarios .* others \(the search ended first\)/,
   );
