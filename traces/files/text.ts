@@ -2,7 +2,7 @@
 
 import { once } from "node:events";
 import { Readable, pipeline } from "node:stream";
-import { createGunzip, createZstdDecompress } from "node:zlib";
+import { constants, createGunzip, createZstdDecompress } from "node:zlib";
 
 import { createDecoder } from "#traces/util/decode.ts";
 import { inputLimits } from "#traces/util/input-limits.ts";
@@ -58,8 +58,14 @@ const garbledUtf8 = new RegExp(`(?:[${unprintable}][^${unprintable}]{0,3}){${min
 const garbledUtf16 = new RegExp(String.raw`[^\t-~]{${minGarbledLength}}`);
 
 const decompressors = [
-  { name: "gzip", magic: "1f8b", create: createGunzip },
-  { name: "zstd", magic: "28b52ffd", create: createZstdDecompress },
+  { name: "gzip", magic: /^1f8b/, create: createGunzip },
+  {
+    name: "zstd",
+    // pzstd begins a file with a skippable frame, which has a magic number of its own (RFC 8878).
+    magic: /^(?:28b52ffd|5.2a4d18)/,
+    // `zstd --long` uses a window of up to 2 GiB. By default, the decoder refuses more than 128 MiB.
+    create: () => createZstdDecompress({ params: { [constants.ZSTD_d_windowLogMax]: 31 } }),
+  },
 ];
 
 async function* decompress(chunks: FileChunks): AsyncGenerator<Buffer> {
@@ -68,7 +74,7 @@ async function* decompress(chunks: FileChunks): AsyncGenerator<Buffer> {
   const head = input.read() as Buffer | null;
   if (head === null) return;
   input.unshift(head);
-  const format = decompressors.find(({ magic }) => head.toString("hex", 0, 4).startsWith(magic));
+  const format = decompressors.find(({ magic }) => magic.test(head.toString("hex", 0, 4)));
   if (format === undefined) {
     yield* input as AsyncIterable<Buffer>;
     return;
@@ -89,6 +95,11 @@ async function* decompress(chunks: FileChunks): AsyncGenerator<Buffer> {
   } catch (error) {
     const { code, message } = error as NodeJS.ErrnoException;
     if (!code?.startsWith("Z")) throw error;
+    if (code === "ZSTD_error_memory_allocation" || code.endsWith("windowTooLarge"))
+      throw new Error(
+        "the zstd data needs too much memory; decompress the file with zstd -d --long=31",
+        { cause: error },
+      );
     throw new Error(`the ${format.name} data is damaged: ${message}`, { cause: error });
   }
   if (output.bytesWritten < inputBytes)

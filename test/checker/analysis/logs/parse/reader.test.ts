@@ -95,6 +95,33 @@ test.for([gzipSync, zstdCompressSync])(
   },
 );
 
+test("reads zstd data with skippable frames, as pzstd writes it", async () => {
+  const skippable = Buffer.from("502a4d180400000000000000", "hex");
+  const frame = zstdCompressSync(twoLines);
+  const file = concatenate(skippable, frame, skippable, frame);
+  const { members, sources } = await readHistoryFromTexts({ "a.log": file });
+  expect(members[0]?.raft).toHaveLength(4);
+  expect(sources[0]?.warnings).toEqual([]);
+});
+
+/** Builds a zstd frame with one uncompressed block, and a window of `2 ** windowLog` bytes (RFC 8878). */
+function createZstdFrame(text: string, windowLog: number): Buffer {
+  const header = Buffer.from([0x28, 0xb5, 0x2f, 0xfd, 0, (windowLog - 10) << 3, 0, 0, 0]);
+  header.writeUIntLE((text.length << 3) | 1, 6, 3);
+  return concatenate(header, text);
+}
+
+test("reads zstd data with the large window of --long=30", async () => {
+  const { members } = await readHistoryFromTexts({ "a.log": createZstdFrame(twoLines, 30) });
+  expect(members[0]?.raft).toHaveLength(2);
+});
+
+test("does not call zstd data damaged if its window is too large", async () => {
+  await expect(readHistoryFromTexts({ "a.log": createZstdFrame(twoLines, 35) })).rejects.toThrow(
+    /needs too much memory/,
+  );
+});
+
 test("says so if plain text follows compressed data", async () => {
   const { sources } = await readHistoryFromTexts({
     "a.log": concatenate(zstdCompressSync(twoLines), twoLines),
