@@ -26,7 +26,7 @@ export function listFalseSideStatements(
   const evidence = compact(report.outages.map((outage) => outage.evidence));
   const statements = [...evidence, ...circumstances, ...warnings, ...lastFacts, ...story].filter(
     (statement) =>
-      misdatesLine(statement, given) ||
+      misdatesLine(statement, given, readClockDifferences(report)) ||
       inventsExit(statement, truth) ||
       (isWhole && deniesEvidence(statement, report, logs)),
   );
@@ -39,14 +39,35 @@ export function listFalseSideStatements(
 
 const timeOfDay = /\d\d:\d\d:\d\d/g;
 
-/** Tests whether a statement that gives times cites a line from before the first, or after the last. */
-function misdatesLine({ text, lines }: Statement, logs: Logs): boolean {
+/** Returns the differences between clocks that a report announces, in seconds, such as 3600 for "1 h ahead". */
+function readClockDifferences({ warnings }: IncidentReport): number[] {
+  const note = warnings.find(({ text }) => text.includes("time zones differ"))?.text ?? "";
+  return [
+    ...note.matchAll(/is about (?:(\d+) h )?(?:(\d+) min )?(?:(\d+) s )?(ahead|behind)/g),
+  ].map(
+    ([, hours = 0, minutes = 0, seconds = 0, direction]) =>
+      (direction === "ahead" ? 1 : -1) * toSeconds(`${hours}:${minutes}:${seconds}`),
+  );
+}
+
+const toSeconds = (time: string): number =>
+  time.split(":").reduce((total, part) => 60 * total + Number(part), 0);
+
+/**
+ * Tests whether a statement that gives times cites a line from before the first, or after the last. The
+ * line's time may be converted by one of the `differences` between clocks.
+ */
+function misdatesLine({ text, lines }: Statement, logs: Logs, differences: number[]): boolean {
   const times = text.match(timeOfDay)?.toSorted();
   if (times === undefined) return false;
+  const isInRange = (time: string): boolean =>
+    [0, ...differences]
+      .map((seconds) => new Date(1000 * (toSeconds(time) - seconds)).toISOString().slice(11, 19))
+      .some((converted) => times[0]! <= converted && converted <= times.at(-1)!);
+
   return lines.some(({ file, line }) => {
     const raw = logs.find(({ name }) => name === file)!.text.split("\n")[line - 1]!;
-    const own = raw.match(timeOfDay);
-    return own?.every((time) => time < times[0]! || time > times.at(-1)!) ?? false;
+    return raw.match(timeOfDay)?.every((time) => !isInRange(time)) ?? false;
   });
 }
 

@@ -5,14 +5,20 @@ import { sortBy } from "es-toolkit";
 import { findCause, type Cause } from "./cause.ts";
 import { findClusterOutages } from "./cluster-outages.ts";
 import { findEvidence, type Evidence } from "./evidence.ts";
-import { isFirstCampaign } from "./facts.ts";
+import { isFirstCampaign, type Fact } from "./facts.ts";
+import { listFullDiskExits } from "./full-disk.ts";
 import type { Logs } from "./logs.ts";
 import { findMemberOutages } from "./member-outages.ts";
+import { findContributingRemoval, type Removal } from "./membership-changes.ts";
 import { maxQuietTimeouts, measureLoggedMs, type Outage } from "./outage.ts";
 
 export interface ExplainedOutage extends Outage {
   readonly cause: Cause;
   readonly evidence: Evidence;
+  /** The exits in the cause whose reason was a full disk. */
+  readonly fullDiskExits: readonly Fact[];
+  /** The removal of a member, if the cluster would have tolerated the fault without it. */
+  readonly removal: Removal | null;
   /** Whether a new member had yet to find its first leader. */
   readonly precedesFirstLeader: boolean;
 }
@@ -29,8 +35,14 @@ export function findOutages(logs: Logs): ExplainedOutage[] {
 
 export function explainOutage(outage: Outage, logs: Logs): ExplainedOutage {
   const cause = findCause(outage, logs);
-  const evidence = findEvidence(cause, outage, logs);
-  return { ...outage, cause, evidence, precedesFirstLeader: precedesFirstLeader(outage, logs) };
+  return {
+    ...outage,
+    cause,
+    evidence: findEvidence(cause, outage, logs),
+    fullDiskExits: listFullDiskExits(cause),
+    removal: findContributingRemoval(cause, outage, logs),
+    precedesFirstLeader: precedesFirstLeader(outage, logs),
+  };
 }
 
 /** Tests whether an outage took no longer than an ordinary election may. */

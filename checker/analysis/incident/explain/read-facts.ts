@@ -21,7 +21,7 @@ import type {
 import { noMemberId } from "#checker/analysis/logs/history/identifiers.ts";
 import { readOwnTerm } from "#checker/analysis/logs/history/missing-lines.ts";
 import { processOf } from "#checker/analysis/logs/history/settings.ts";
-import { namesResponder, toComparableVersion } from "#checker/analysis/logs/history/versions.ts";
+import { mayMistakeLeader, namesResponder } from "#checker/analysis/logs/history/versions.ts";
 import {
   isKind,
   type CampaignReason,
@@ -238,28 +238,33 @@ function readRaftLine(member: MemberHistory, index: number, nameOf: NameOf): Fac
       return { kind: "elected", term: fields.term };
     case "electedLeader":
     case "changedLeader":
-      // Before etcd 3.3, a member takes the sender of any reply with a higher term for the leader.
+      // The member's own win is read from "became leader".
       if (fields.lead === member.id) return null;
-      if (namesResponder(parsed, near(-2)) && mayPrecede33(member, index)) return null;
-      // A deposed leader may have made that mistake too, if the line about the message is lost.
-      if (readFormerLeader(parsed) === member.id && !followsHigherTerm(near)) return null;
+      if (mayNameWrongLeader(member, index, near)) return null;
       return { kind: "follows", term: fields.term, leader: nameOf(fields.lead) };
     default:
       return readRefusal(parsed, nameOf);
   }
 }
 
-const mayPrecede33 = (member: MemberHistory, index: number): boolean =>
-  (toComparableVersion(processOf({ member, line: member.raft[index]! }).version) ?? 0) < 303;
+/** Tests whether a line that names a leader may come from the bug of etcd before 3.3. See {@link namesResponder}. */
+function mayNameWrongLeader(member: MemberHistory, index: number, near: Neighbors): boolean {
+  const line = member.raft[index]!;
+  // If the line about the message that deposed this leader is missing, that may have been a response.
+  const lacksCause = readFormerLeader(line.parsed) === member.id && !followsHigherTerm(near);
+  if (!lacksCause && !namesResponder(line.parsed, near(-2))) return false;
+  return mayMistakeLeader(processOf({ member, line }));
+}
 
 /** Raft logs "became follower" at a start, at a step-down, and when it hears of a higher term. */
 function readChangeOfTerm(
   term: number,
   near: Neighbors,
-  { id, raft, processes }: MemberHistory,
+  member: MemberHistory,
   index: number,
   nameOf: NameOf,
 ): FactDetails | null {
+  const { id, raft, processes } = member;
   const cause = near(-1);
   if (cause?.kind === "quorumNotActive") return { kind: "lostQuorum", term };
   if (cause?.kind !== "higherTerm") {
@@ -272,12 +277,15 @@ function readChangeOfTerm(
   const change = stepOffsets.map(near).find((line) => line?.source === "node");
   const hasLed = readFormerLeader(change) === id && readOwnTerm(change!) === term;
   if (hasLed) {
-    const mistake =
-      near(1) === change && namesResponder(change!, cause) ? raft[index + 1] : undefined;
+    const isMistaken =
+      near(1) === change &&
+      namesResponder(change!, cause) &&
+      mayMistakeLeader(processOf({ member, line: raft[index]! }));
+    const mistake = isMistaken ? raft[index + 1] : undefined;
     return { kind: "deposed", oldTerm, term, from, isReply: type.endsWith("Resp"), mistake };
   }
   if (!isLeaderMessageType(type)) return { kind: "enteredTerm", term, from };
-  // The next line names the leader, unless the log ends here.
+  // Only a leader sends such a message. The next line says so, and yields the fact, unless the log ends here.
   return near(1) === undefined ? { kind: "follows", term, leader: from } : null;
 }
 

@@ -8,7 +8,7 @@ import { isLeaderMessageType } from "#traces/format/election-events.ts";
 import type { MemberHistory, RaftLogLine } from "#checker/analysis/logs/history/history.ts";
 import { noMemberId } from "#checker/analysis/logs/history/identifiers.ts";
 import { processOf } from "#checker/analysis/logs/history/settings.ts";
-import { toComparableVersion } from "#checker/analysis/logs/history/versions.ts";
+import { mayMistakeLeader } from "#checker/analysis/logs/history/versions.ts";
 
 /** A line, and the member that wrote it. */
 export interface LoggedLine {
@@ -125,8 +125,7 @@ function addFacts(facts: LoggedFacts, source: LoggedLine): void {
     case "changedLeader": {
       const { node, lead, term } = parsed.fields;
       // Before etcd 3.3, a member takes the sender of almost any higher term for the leader.
-      const version = toComparableVersion(processOf(source).version) ?? 0;
-      if (lead === node || version >= toComparableVersion("3.3")!) addLeader(lead, term);
+      if (lead === node || !mayMistakeLeader(processOf(source))) addLeader(lead, term);
       return;
     }
     case "higherTerm":

@@ -16,6 +16,7 @@ import type { Logs } from "#checker/analysis/incident/explain/logs.ts";
 import { indexSteps, type Match } from "#checker/analysis/incident/explain/match.ts";
 import { findVariant, type Model } from "#checker/analysis/incident/explain/models.ts";
 import type { ExplainedOutage } from "#checker/analysis/incident/explain/outages.ts";
+import { findSlowRoundTrips } from "#checker/analysis/incident/explain/round-trips.ts";
 import {
   dropEpisodeStart,
   listEpisodeLines,
@@ -45,7 +46,7 @@ export function listMitigations({ outage, settings, logs }: Analysis, match: Mat
   const remedies: Mitigation[] = [{ id: "none", label, variant, scenario }];
 
   const hasLongTimers = scenario.tickMs * scenario.electionTick > defaultElectionMs;
-  if (hasLongTimers && hasEqualTimers(scenario) && !needsLongTimers(logs))
+  if (hasLongTimers && hasEqualTimers(scenario) && !needsLongTimers(outage, logs))
     remedies.push({
       id: "timers",
       label: `${release} with default timers`,
@@ -59,8 +60,14 @@ export function listMitigations({ outage, settings, logs }: Analysis, match: Mat
 
 const defaultTimers = { tickMs: defaultTickMs, electionTick: defaultElectionMs / defaultTickMs };
 
-/** The model has no slow disks. With the default timers, such a stall could have cost the leader. */
-function needsLongTimers({ history, listFacts }: Logs): boolean {
+/**
+ * Tests whether the logs show a stall or a latency that etcd's default timers would not tolerate. The
+ * simulation has neither, so it would make those timers look helpful.
+ */
+function needsLongTimers(outage: ExplainedOutage, logs: Logs): boolean {
+  if (findSlowRoundTrips(outage, logs, defaultElectionMs / 2) !== null) return true;
+
+  const { history, listFacts } = logs;
   const unattributed = history.unattributed.flatMap(({ event }) =>
     event.kind === "stalled" ? event : [],
   );

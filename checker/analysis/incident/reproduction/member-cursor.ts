@@ -4,7 +4,8 @@ import { omit } from "es-toolkit";
 
 import type { MemberHistory } from "#checker/analysis/logs/history/history.ts";
 import { noMemberId } from "#checker/analysis/logs/history/identifiers.ts";
-import { namesResponder } from "#checker/analysis/logs/history/versions.ts";
+import { processOf } from "#checker/analysis/logs/history/settings.ts";
+import { mayMistakeLeader, namesResponder } from "#checker/analysis/logs/history/versions.ts";
 import type { EpisodeLine, EpisodeMember } from "./episodes.ts";
 import { selectLinesToReproduce, type LogLineToReproduce } from "./expected-lines.ts";
 import { applyLine, type LoggedMemberState } from "./logged-state.ts";
@@ -79,7 +80,10 @@ export class MemberCursor {
     if ("lead" in line.fields) {
       // The step is: a higher term, "became follower", and this line.
       const cause = this.#lines[this.#next - 2]?.line.parsed;
-      this.#state = { ...this.#state, isLeadMistaken: namesResponder(line.line.parsed, cause) };
+      const isLeadMistaken =
+        namesResponder(line.line.parsed, cause) &&
+        mayMistakeLeader(processOf({ member: this.log!, line: line.line }));
+      this.#state = { ...this.#state, isLeadMistaken };
     }
     this.#next += 1;
   }

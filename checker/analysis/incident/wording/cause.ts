@@ -5,14 +5,15 @@
  *     PreVote is off on c, but on at a and b.
  */
 
-import { compact, partition, uniq } from "es-toolkit";
+import { compact, isEqual, partition, uniq, uniqWith } from "es-toolkit";
 
 import type { Absence } from "#checker/analysis/incident/explain/absences.ts";
 import type { Analysis } from "#checker/analysis/incident/explain/analysis.ts";
+import type { Removal } from "#checker/analysis/incident/explain/membership-changes.ts";
 import type { ExplainedOutage } from "#checker/analysis/incident/explain/outages.ts";
 import type { Disruption } from "#checker/analysis/incident/explain/disruption.ts";
 import { isSilenceOf } from "#checker/analysis/incident/explain/evidence.ts";
-import { selectFacts, sliceByTime } from "#checker/analysis/incident/explain/facts.ts";
+import { selectFacts, sliceByTime, type Fact } from "#checker/analysis/incident/explain/facts.ts";
 import {
   resolveSettings,
   type SettingDifference,
@@ -39,7 +40,37 @@ export function describeEvidence({ evidence, formerLeader }: ExplainedOutage): S
   return citeFacts(`${subject} ${event}${formatAtTime(fact)}.`, evidence);
 }
 
+/** Says how an outage began, followed by the full disks and the removal that led to it, if there are any. */
 export function describeCause(outage: ExplainedOutage): Statement {
+  const { fullDiskExits, removal } = outage;
+  const parts = [describeTrigger(outage)];
+  if (fullDiskExits.length > 0) parts.push(describeFullDisks(fullDiskExits));
+  if (removal !== null) parts.push(describeRemoval(removal));
+
+  return {
+    text: parts.map(({ text }) => text).join(" "),
+    lines: uniqWith(
+      parts.flatMap(({ lines }) => lines),
+      isEqual,
+    ),
+  };
+}
+
+function describeFullDisks(exits: readonly Fact[]): Statement {
+  const members = formatMembers(exits);
+  const text =
+    exits.length === 1 ? `The disk of ${members} was full.` : `The disks of ${members} were full.`;
+  return citeFacts(text, exits);
+}
+
+function describeRemoval(removal: Removal): Statement {
+  const { member, source, remainingVoters } = removal;
+  const quorum = remainingVoters === 2 ? "both" : `${remainingVoters / 2 + 1} of them`;
+  const text = `Only ${remainingVoters} voters remained after ${member} was removed${formatAtTime(removal)}, and a quorum needs ${quorum}.`;
+  return citeLines(text, [source.line]);
+}
+
+function describeTrigger(outage: ExplainedOutage): Statement {
   const { cause, formerLeader } = outage;
   const leader = formerLeader === null ? "leader" : `leader, ${formerLeader},`;
   switch (cause.kind) {

@@ -11,6 +11,8 @@ import { compact, difference, isEqual, isSubsetWith, uniq, uniqBy } from "es-too
 
 import { listExits } from "#checker/analysis/incident/explain/absences.ts";
 import { isSilenceOf } from "#checker/analysis/incident/explain/evidence.ts";
+import { isFullDiskExit } from "#checker/analysis/incident/explain/full-disk.ts";
+import { readAddedMember } from "#checker/analysis/incident/explain/membership-changes.ts";
 import type { ExplainedOutage } from "#checker/analysis/incident/explain/outages.ts";
 import {
   isKind,
@@ -37,7 +39,7 @@ import type { Statement } from "#checker/analysis/incident/schema.ts";
 import { formatList } from "#traces/util/format.ts";
 import { describeEvidence } from "./cause.ts";
 import { describeReports, isAboutExit, type Report } from "./connections.ts";
-import { describeLinks } from "./links.ts";
+import { describeSlowRoundTrips } from "./round-trips.ts";
 import {
   citeFacts,
   citeLines,
@@ -46,7 +48,6 @@ import {
   formatMembers,
   formatStall,
 } from "./statement.ts";
-import { readAddedMember } from "./unexplained.ts";
 
 export function describeCircumstances(outage: ExplainedOutage, logs: Logs): Statement[] {
   const { cause, last } = outage;
@@ -57,12 +58,13 @@ export function describeCircumstances(outage: ExplainedOutage, logs: Logs): Stat
     ...describeStalls(listStalls(findLeadInMs(outage), last.timeMs, logs)),
     ...describeConnections(outage, logs),
   ];
-  if (cause.kind === "disruption" || cause.kind === "noQuorum") return aroundStart;
+  const roundTrips = describeSlowRoundTrips(outage, logs);
+  if (cause.kind === "disruption" || cause.kind === "noQuorum")
+    return [...roundTrips, ...aroundStart];
 
   const told = describeEvidence(outage)?.lines ?? [];
-  const links = describeLinks(outage, logs);
   return [
-    ...(links.length > 0 ? links : admitLackOfEvidence(outage, logs)),
+    ...(roundTrips.length > 0 ? roundTrips : admitLackOfEvidence(outage, logs)),
     ...askForLogs(outage, logs),
     ...describeUnseenStart(outage, logs),
     ...describeEarlierExits(outage, logs),
@@ -165,7 +167,8 @@ function describeEarlierExits({ first, trigger }: Outage, logs: Logs): Statement
     .filter((exit) => exit !== first)
     .map((exit) => {
       const how = exit.kind === "exited" ? "had exited, after a request to stop" : "had exited";
-      return citeFacts(`${exit.member} ${how}${formatAtTime(exit)}.`, [exit]);
+      const reason = isFullDiskExit(exit) ? ", because its disk was full" : "";
+      return citeFacts(`${exit.member} ${how}${formatAtTime(exit)}${reason}.`, [exit]);
     });
 }
 

@@ -19,6 +19,7 @@ import { hideLocalPaths } from "#traces/util/files.ts";
 import { quorateVersion } from "#traces/util/version.ts";
 import { describeSettingDifference, describeEvidence, describeLaterPreVote } from "./cause.ts";
 import { describeCircumstances } from "./circumstances.ts";
+import { describeClockDifferences } from "./clocks.ts";
 import { composeAdvice } from "./fix.ts";
 import {
   describeEffectsOfHoles,
@@ -28,7 +29,6 @@ import {
   listUnreadInput,
 } from "./gaps.ts";
 import { listLastFacts } from "./last-facts.ts";
-import { describeClocks } from "./links.ts";
 import { describeMatch, listAssumptions } from "./match.ts";
 import { summarizeOutage } from "./outage.ts";
 import { citeFacts, formatTimeRange } from "./statement.ts";
@@ -85,7 +85,7 @@ export function describeAnalysis(analysis: Analysis, search: MatchResult | null)
     ),
     files: history.sources.map(({ file }) => file),
     ...findings,
-    warnings: [...describeClocks(logs), ...findings.warnings],
+    warnings: [...describeClockDifferences(logs), ...findings.warnings],
     droppedLines: sumBy(history.sources, ({ droppedLines }) => droppedLines),
     differences: differences.map((each) => ({
       kind: each.kind,
@@ -99,7 +99,7 @@ export function describeAnalysis(analysis: Analysis, search: MatchResult | null)
       ...citeFacts(text, facts, lines),
     })),
     lastFacts,
-    match: search && { result: search.kind, ...describeMatch(search) },
+    match: search && { result: search.kind, ...describeMatch(search, logs) },
     assumed: listAssumptions(analysis, match),
     remedies: null,
   };

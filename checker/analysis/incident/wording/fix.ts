@@ -14,6 +14,7 @@ import { selectDecisiveStalls } from "#checker/analysis/incident/explain/evidenc
 import { selectFacts, type Fact } from "#checker/analysis/incident/explain/facts.ts";
 import type { Logs } from "#checker/analysis/incident/explain/logs.ts";
 import { findLeadInMs, listStalls } from "#checker/analysis/incident/explain/outage.ts";
+import { findSlowRoundTrips } from "#checker/analysis/incident/explain/round-trips.ts";
 import { resolveSettings, type Settings } from "#checker/analysis/incident/explain/settings.ts";
 import { listReleases } from "#checker/analysis/logs/history/settings.ts";
 import { describeChanges, type Advice, type AdvisedChange, type MissingLeader } from "./advice.ts";
@@ -24,7 +25,23 @@ const noAdvice: Advice = { fixes: [], steps: [] };
 export function composeAdvice(analysis: Analysis): Advice {
   if (analysis.logs.history.reset !== null) return noAdvice;
   const { fixes, steps } = adviseOnSettings(analysis);
-  return { fixes: compact([adviseOnDisks(analysis), ...fixes]), steps };
+  const onHardware = [
+    adviseOnFullDisks(analysis),
+    adviseOnDisks(analysis),
+    adviseOnNetwork(analysis),
+  ];
+  return { fixes: compact([...onHardware, ...fixes]), steps };
+}
+
+function adviseOnFullDisks({ outages }: Analysis): string | null {
+  const exits = outages.flatMap(({ fullDiskExits }) => fullDiskExits);
+  if (exits.length === 0) return null;
+  return `Free disk space on ${formatMembers(exits)}. Do not delete files in etcd's data directory, since they may hold committed writes.`;
+}
+
+function adviseOnNetwork({ outage, logs }: Analysis): string | null {
+  if (outage === null || !findSlowRoundTrips(outage, logs)?.isNetworkSlow) return null;
+  return "Find out why the network was slow. If such latency is normal for it, the cluster needs an election timeout of at least ten round trips.";
 }
 
 function adviseOnDisks(analysis: Analysis): string | null {

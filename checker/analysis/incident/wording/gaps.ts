@@ -18,6 +18,7 @@ import {
   listUnexplainedStepDowns,
 } from "#checker/analysis/incident/explain/holes.ts";
 import { leaveNoQuorum, type Logs } from "#checker/analysis/incident/explain/logs.ts";
+import { readAddedMember } from "#checker/analysis/incident/explain/membership-changes.ts";
 import { findInitialLeader, type Outage } from "#checker/analysis/incident/explain/outage.ts";
 import { readFormerLeader } from "#checker/analysis/incident/explain/read-facts.ts";
 import type { Statement } from "#checker/analysis/incident/schema.ts";
@@ -34,7 +35,6 @@ import {
 } from "#checker/analysis/logs/history/missing-lines.ts";
 import { formatList } from "#traces/util/format.ts";
 import { citeFacts, citeLines, formatAtTime, formatAtTimes, formatMembers } from "./statement.ts";
-import { readAddedMember } from "./unexplained.ts";
 
 /** The server's events that can begin, prolong or explain an outage. */
 const troubleKinds: readonly ServerLogEvent["kind"][] = [

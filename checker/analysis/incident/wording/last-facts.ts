@@ -19,6 +19,7 @@ import {
 import { findEndOfHolesMs } from "#checker/analysis/incident/explain/holes.ts";
 import type { Logs } from "#checker/analysis/incident/explain/logs.ts";
 import type { Statement } from "#checker/analysis/incident/schema.ts";
+import type { LogLine } from "#checker/analysis/logs/history/history.ts";
 import type { Report } from "./connections.ts";
 import { formatAtTime, formatAtTimes, formatMembers, citeFacts } from "./statement.ts";
 
@@ -35,24 +36,18 @@ const kinds = [
   "lostQuorum",
 ] as const;
 
-export function listLastFacts({ history, facts, holes, listFactsOf, nameOf }: Logs): Statement[] {
+export function listLastFacts(logs: Logs): Statement[] {
+  const { history, facts, holes, listFactsOf, nameOf } = logs;
   const names = uniq([...history.members, ...history.absent].map(({ id }) => nameOf(id)));
   const members = names.flatMap((name) => {
     const own = listFactsOf(name);
-    const last = findLastFact(own);
-    // What it logged last may be in a hole.
-    if (findEndOfHolesMs(holes, name) > (last?.timeMs ?? -Infinity)) return [];
-    // Its log may end in the middle of a campaign, before the line that makes a fact.
-    const lastLine = history.members.find((member) => member.name === name)?.raft.at(-1);
-    if (
-      lastLine?.parsed.kind === "startingElection" &&
-      lastLine.order > (last?.source.line.order ?? 0)
-    )
-      return [];
+    const last = findLastEvent(name, logs);
+    // If lines are missing after that event, it may not be the member's last.
+    if (findEndOfHolesMs(holes, name) > (last?.source.timeMs ?? -Infinity)) return [];
     return { name, last, reports: listLaterReports(name, own, facts) };
   });
 
-  const leaders = uniq(members.flatMap(({ last }) => (last ? [leaderOf(last)] : [])));
+  const leaders = uniq(members.flatMap(({ last }) => (last ? [last.leader] : [])));
   const haveOneLeader = leaders.length <= 1 && leaders[0] !== null;
   if (haveOneLeader && members.every(({ reports }) => reports.length === 0)) return [];
 
@@ -61,13 +56,50 @@ export function listLastFacts({ history, facts, holes, listFactsOf, nameOf }: Lo
     const [unreached, lost] = partition(reports, ({ wasOutOfContact }) => wasOutOfContact);
     const peer = last ? "it" : name;
     const sentences = compact([
-      last && `${name} ${describeFact(last)}${formatAtTime(last)}.`,
+      last && `${name} ${last.phrase}${formatAtTime(last)}.`,
       lost.length > 0 && `${formatMembers(lost)} lost contact with ${peer}${formatAtTimes(lost)}.`,
       unreached.length > 0 &&
         `${formatMembers(unreached)} could not reach ${peer}${formatAtTimes(unreached)}.`,
     ]);
     return citeFacts(sentences.join(" "), compact([last, ...reports]));
   });
+}
+
+interface LastEvent extends Pick<Fact, "source" | "proof"> {
+  /** What the member did, such as "was stopped". */
+  readonly phrase: string;
+  /** The leader that it had afterwards, if any. */
+  readonly leader: string | null;
+}
+
+/** Returns a member's last fact, unless a later line that yields no fact shows that it is outdated. */
+function findLastEvent(name: string, { history, order, listFactsOf }: Logs): LastEvent | undefined {
+  const fact = findLastFact(listFactsOf(name));
+  const member = history.members.find((each) => each.name === name);
+  const events = (member && order.byMember.get(member.id)) ?? [];
+
+  // A member that is shutting down can still campaign.
+  const hasEnded = fact !== undefined && isKind(fact, "stopped", "failed");
+  for (const source of events.toReversed()) {
+    if (source === fact?.source || hasEnded) break;
+    const phrase = describeLineWithoutFact(source.line);
+    if (phrase !== null) return { source, phrase, leader: null };
+  }
+  return (
+    fact && {
+      source: fact.source,
+      proof: fact.proof,
+      phrase: describeFact(fact),
+      leader: leaderOf(fact),
+    }
+  );
+}
+
+function describeLineWithoutFact(line: LogLine): string | null {
+  // A campaign is read from the next line, "became candidate", but a log can end between the two.
+  if (line.source === "raft") return line.parsed.kind === "startingElection" ? "campaigned" : null;
+  const isOwnRemoval = line.event.kind === "removed" && line.event.member === null;
+  return isOwnRemoval ? "learned that it had been removed" : null;
 }
 
 /**

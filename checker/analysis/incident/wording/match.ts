@@ -3,6 +3,7 @@
 import { compact, uniq } from "es-toolkit";
 
 import type { Analysis } from "#checker/analysis/incident/explain/analysis.ts";
+import type { Logs } from "#checker/analysis/incident/explain/logs.ts";
 import type { Match, MatchResult } from "#checker/analysis/incident/explain/match.ts";
 import { listStatedVersions, type Settings } from "#checker/analysis/incident/explain/settings.ts";
 import {
@@ -13,15 +14,14 @@ import type { Statement } from "#checker/analysis/incident/schema.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { maxClusterSize } from "#traces/format/model-schema.ts";
 import type { ResolvedTimers } from "#checker/analysis/logs/history/timers.ts";
-import { formatTimeOfDay } from "#checker/analysis/logs/history/timestamps.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
 import { formatCountWithNoun, formatDuration, formatList } from "#traces/util/format.ts";
-import { citeLines } from "./statement.ts";
+import { citeLines, formatTime } from "./statement.ts";
 
-export function describeMatch(result: MatchResult): Statement {
+export function describeMatch(result: MatchResult, logs: Logs): Statement {
   switch (result.kind) {
     case "found":
-      return citeLines(describeMatchedLines(result), []);
+      return citeLines(describeMatchedLines(result, logs), []);
     case "notSought":
       return citeLines(
         "No trace was sought. The search needs an election, and earlier lines that show the members agreeing on a leader.",
@@ -39,10 +39,10 @@ export function describeMatch(result: MatchResult): Statement {
 }
 
 /** Of a long outage, only a part is matched, so the sentence names both ends. */
-function describeMatchedLines({ trace, episode }: Match): string {
+function describeMatchedLines({ trace, episode }: Match, { order }: Logs): string {
   const count = formatCountWithNoun(trace.history!.matchedLines, "election log line");
   const times = compact(
-    listEpisodeLines(episode).map(({ line }) => formatTimeOfDay(line.timestamp)),
+    listEpisodeLines(episode).map(({ position }) => formatTime({ source: order.all[position]! })),
   );
   const [first, last] = [times[0], times.at(-1)];
   if (first === undefined) return `A trace matches ${count}.`;

@@ -6,8 +6,9 @@ import { compact, sortBy, uniq } from "es-toolkit";
 
 import type { Fact, FactOf } from "#checker/analysis/incident/explain/facts.ts";
 import type { Statement } from "#checker/analysis/incident/schema.ts";
+import type { HistoryEvent } from "#checker/analysis/logs/history/causal-order.ts";
 import { elideCommonDomain } from "#checker/analysis/logs/history/common-domain.ts";
-import type { LogLine } from "#checker/analysis/logs/history/history.ts";
+import type { LogLine, LogTimestamp } from "#checker/analysis/logs/history/history.ts";
 import type { SourceLocation } from "#traces/files/location.ts";
 import { formatTimeOfDay } from "#checker/analysis/logs/history/timestamps.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
@@ -24,36 +25,45 @@ export const citeLines = (
 
 export const citeFacts = (
   text: string,
-  facts: readonly Fact[],
+  facts: readonly Pick<Fact, "source" | "proof">[],
   further: readonly LogLine[] = [],
 ): Statement => citeLines(text, [...facts.map(selectCitedLine), ...further]);
 
-const selectCitedLine = ({ proof, source }: Fact) => proof ?? source.line;
+const selectCitedLine = ({ proof, source }: Pick<Fact, "source" | "proof">) => proof ?? source.line;
 
-/** Returns the time of a fact as its own line has it, so that the reader can find it there. */
-export const formatTime = ({ source }: Fact): string | null =>
-  formatTimeOfDay(source.line.timestamp);
+/** Returns the timestamp of an event's line, or of a nearby `line` of its member, on the report's clock. */
+function toReportClock(event: HistoryEvent, line: LogLine = event.line): LogTimestamp | null {
+  const { timestamp } = line;
+  return timestamp && { ...timestamp, ms: timestamp.ms - (event.clockAheadMs ?? 0) };
+}
 
-/** Returns " at 10:41:08" for the line that is cited, or nothing for a line without a time. */
-export const formatAtTime = (fact: Fact): string => formatAtTimes([fact]);
+/** Returns a time of day such as "10:41:08", on the report's clock, or null if the line has none. */
+export const formatTime = ({ source }: Pick<Fact, "source">): string | null =>
+  formatTimeOfDay(toReportClock(source));
 
-/** Like {@link formatAtTime}, but one time never stands for facts of several: " between … and …". */
-export function formatAtTimes(facts: readonly Fact[]): string {
-  // If the clocks differ, the true order would print a range that leaves out some of the lines' own times.
-  const timestamps = compact(facts.map((fact) => selectCitedLine(fact).timestamp));
-  const times = sortBy(timestamps, [({ ms, utcOffsetMs }) => ms + utcOffsetMs]).map(
-    formatTimeOfDay,
-  );
+/** Returns " at 10:41:08" for the line that is cited, or "" if that line has no time. */
+export const formatAtTime = (fact: Pick<Fact, "source" | "proof">): string => formatAtTimes([fact]);
+
+/** Returns " at 10:41:08" if the cited lines have one time, and else " between 10:41:08 and 10:41:10". */
+export function formatAtTimes(facts: readonly Pick<Fact, "source" | "proof">[]): string {
+  const timestamps = compact(facts.map(({ source, proof }) => toReportClock(source, proof)));
+  // Small differences between clocks are not corrected. In causal order, the range could then leave
+  // out the time of a cited line.
+  const times = sortBy(timestamps, [toLocalMs]).map(formatTimeOfDay);
   const [first, last] = [times[0], times.at(-1)];
   if (first == null) return "";
   return first === last ? ` at ${first}` : ` between ${first} and ${last}`;
 }
 
-/** Formats the times of some facts as "05:51:09-14", or as "05:51:09-06:10:20". */
+const toLocalMs = ({ ms, utcOffsetMs }: LogTimestamp): number => ms + utcOffsetMs;
+
+/** Formats the times of the first and the last fact as "05:51:09-14", or as "05:51:09-06:10:20". */
 export function formatTimeRange(facts: readonly Fact[]): string | null {
-  const [from, to] = [facts[0]!, facts.at(-1)!].map(({ source }) => source.line.timestamp);
-  const [first, last] = [formatTime(facts[0]!), formatTime(facts.at(-1)!)];
-  if (first === null || last === null || last === first || to!.ms < from!.ms) return first;
+  const [from, to] = [toReportClock(facts[0]!.source), toReportClock(facts.at(-1)!.source)];
+  const [first, last] = [formatTimeOfDay(from), formatTimeOfDay(to)];
+  if (first === null || last === null || last === first) return first;
+  if (toLocalMs(to!) < toLocalMs(from!)) return first;
+
   const minute = first.slice(0, -"SS".length);
   return `${first}-${last.startsWith(minute) ? last.slice(minute.length) : last}`;
 }

@@ -11,10 +11,13 @@
 import { compact, uniqBy } from "es-toolkit";
 
 import type { Analysis } from "#checker/analysis/incident/explain/analysis.ts";
+import type { Fact } from "#checker/analysis/incident/explain/facts.ts";
+import { reportsFullDisk } from "#checker/analysis/incident/explain/full-disk.ts";
 import type { Logs } from "#checker/analysis/incident/explain/logs.ts";
+import { readRemovedMember } from "#checker/analysis/incident/explain/membership-changes.ts";
 import type { LogViolation } from "#checker/analysis/incident/invariants/violations.ts";
 import type { Statement } from "#checker/analysis/incident/schema.ts";
-import type { LogHistory, LogLine, MemberHistory } from "#checker/analysis/logs/history/history.ts";
+import type { LogHistory } from "#checker/analysis/logs/history/history.ts";
 import { describeReset } from "#checker/analysis/logs/parse/reset.ts";
 import { citeLines } from "./statement.ts";
 
@@ -23,16 +26,21 @@ export const recoveryGuideLink = {
   url: "https://etcd.io/docs/v3.6/op-guide/recovery/",
 };
 
-/** A removal is routine, unless there is an outage that it may have caused. */
-export const listUnexplained = (
+/** Lists the problems in the logs, except for those that the cause of an outage includes. */
+export function listUnexplained(
   { logs, outages }: Pick<Analysis, "logs" | "outages">,
   violations: readonly LogViolation[],
-): Statement[] => [
-  ...quoteReset(logs.history),
-  ...quoteProblems(logs.history),
-  ...(outages.length > 0 ? quoteRemovals(logs) : []),
-  ...quoteConflict(violations),
-];
+): Statement[] {
+  const fullDiskExits = outages.flatMap((outage) => outage.fullDiskExits);
+  const explainedRemovals = outages.flatMap(({ removal }) => removal?.member ?? []);
+  return [
+    ...quoteReset(logs.history),
+    ...quoteProblems(logs.history, fullDiskExits),
+    // A removal is routine, unless there is an outage that it may have caused.
+    ...(outages.length > 0 ? quoteRemovals(logs, explainedRemovals) : []),
+    ...quoteConflict(violations),
+  ];
+}
 
 function quoteReset({ reset }: LogHistory): Statement[] {
   if (reset === null) return [];
@@ -42,40 +50,30 @@ function quoteReset({ reset }: LogHistory): Statement[] {
 
 const problemVerbs = { exit: "exited", warning: "warned" };
 
-function quoteProblems({ sources }: LogHistory): Statement[] {
-  const problems = sources.flatMap((source) => source.problems);
+function quoteProblems({ sources }: LogHistory, fullDiskExits: readonly Fact[]): Statement[] {
+  const filesWithFullDisk = fullDiskExits.map(({ source }) => source.line.location.file);
+  const problems = sources
+    .flatMap((source) => source.problems)
+    .filter(
+      ({ text, location }) => !(reportsFullDisk(text) && filesWithFullDisk.includes(location.file)),
+    );
   const byText = Map.groupBy(problems, ({ kind, text }) => `etcd ${problemVerbs[kind]}: "${text}"`);
   return [...byText].map(([text, lines]) => citeLines(text, lines));
 }
 
-export function quoteRemovals({ history, nameOf }: Logs): Statement[] {
+/** Quotes one line about each member that was removed, other than those named in `except`. */
+export function quoteRemovals(
+  { history, nameOf }: Logs,
+  except: readonly string[] = [],
+): Statement[] {
   const removals = history.members.flatMap((member) =>
     member.server.flatMap((line) => {
-      const { event } = line;
-      if (event.kind !== "removed" || (event.member !== null && isReplayed(line, member)))
-        return [];
-      return citeLines(`${nameOf(event.member ?? member.id)} was removed from the cluster.`, [
-        line,
-      ]);
+      const id = readRemovedMember(line, member);
+      if (id === null || except.includes(nameOf(id))) return [];
+      return citeLines(`${nameOf(id)} was removed from the cluster.`, [line]);
     }),
   );
   return uniqBy(removals, ({ text }) => text);
-}
-
-/** Returns the ID of the member whose addition a line reports, or null if it reports none or replays one. */
-export function readAddedMember(line: LogLine, writer: MemberHistory): string | null {
-  if (line.source !== "server" || line.event.kind !== "memberMap") return null;
-  if (!line.text.startsWith("added member") || isReplayed(line, writer)) return null;
-  return line.event.entries.find((entry) => entry.kind === "idAndUrl")?.id ?? null;
-}
-
-/** A member that starts replays all past changes of membership, before it has found a leader. */
-function isReplayed(line: LogLine, { raft }: MemberHistory): boolean {
-  const latest = raft.findLast(
-    ({ order, parsed }) =>
-      order < line.order && (parsed.kind === "newRaft" || parsed.source === "node"),
-  );
-  return latest?.parsed.kind === "newRaft";
 }
 
 /** One event usually causes many conflicts, so only the first is quoted. */

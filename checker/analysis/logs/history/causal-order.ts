@@ -12,6 +12,7 @@
 import { partition, sortBy } from "es-toolkit";
 
 import { estimateClockSkew, type ClockSkewEstimate } from "./clock-skew.ts";
+import { chooseDisplayClock, type DisplayClock } from "./display-clock.ts";
 import type { LogHistory, MemberHistory, RaftLogLine, ServerLogLine } from "./history.ts";
 import type { SourceLocation } from "#traces/files/location.ts";
 import { findSendReceiveEdges, type SendReceiveEdge } from "./message-edges.ts";
@@ -22,6 +23,8 @@ export interface HistoryEvent {
   readonly line: RaftLogLine | ServerLogLine;
   /** The line's timestamp in milliseconds, corrected for clock skew, or null if it is unknown. */
   readonly ms: number | null;
+  /** How far the member's logged times are ahead of the report's clock. Omitted if they agree with it. */
+  readonly clockAheadMs?: number | undefined;
   /** The event's index in the merged order. */
   readonly position: number;
   /**
@@ -39,6 +42,7 @@ export interface CausallyOrderedEvents {
   /** The lines of each member, in the same order as in `all`. */
   readonly byMember: ReadonlyMap<string, readonly HistoryEvent[]>;
   readonly clocks: ClockSkewEstimate;
+  readonly displayClock: DisplayClock;
   /** Maps a line that records the receipt of a message to the line that records its sending. */
   readonly senderByLine: ReadonlyMap<HistoryEvent["line"], RaftLogLine>;
 }
@@ -52,10 +56,11 @@ export function computeCausalOrder(history: LogHistory): CausallyOrderedEvents {
   const clocks = estimateClockSkew(history, edges);
   const senderByLine = new Map(edges.flatMap((edge) => findSendingLine(edge, clocks)));
   const queues = history.members.map((member) => buildQueue(member, clocks));
-  const all = mergeQueues(queues, senderByLine);
+  const displayClock = chooseDisplayClock(history.members, clocks);
+  const all = mergeQueues(queues, senderByLine, displayClock);
   const byMember = new Map<string, HistoryEvent[]>(history.members.map(({ id }) => [id, []]));
   for (const event of all) byMember.get(event.member.id)?.push(event);
-  return { all, byMember, clocks, senderByLine };
+  return { all, byMember, clocks, displayClock, senderByLine };
 }
 
 /** Timestamps in whole seconds can be this far apart even after their correction. */
@@ -135,6 +140,7 @@ function isFailedStartAfterUnloggedExit(
 function mergeQueues(
   queues: readonly (readonly QueuedLine[])[],
   senderByLine: CausallyOrderedEvents["senderByLine"],
+  displayClock: DisplayClock,
 ): readonly HistoryEvent[] {
   const cursors = queues.map((lines) => ({ lines, index: 0 }));
   const placed = new Set<HistoryEvent["line"]>();
@@ -160,7 +166,8 @@ function mergeQueues(
       originMs ??= ms;
       timeMs = Math.max(timeMs, ms - originMs);
     }
-    all.push({ member, line, ms, timeMs, position: all.length });
+    const clockAheadMs = displayClock.aheadMs.get(member.id);
+    all.push({ member, line, ms, clockAheadMs, timeMs, position: all.length });
   }
 }
 

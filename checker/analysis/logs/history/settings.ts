@@ -24,6 +24,8 @@ export const maxElectionMs = 50_000;
 export function listReleases(version: string | null): string[] {
   const [first, last] = (version ?? "").split("-").map(toComparableVersion);
   if (first == null) return modeledReleases;
+  // A release that is newer than the model behaves most like the newest one in it.
+  if (first > toComparableVersion(newestRelease)!) return [newestRelease];
   return modeledReleases.filter((release) => {
     const minor = toComparableVersion(release)!;
     return first <= minor && minor <= (last ?? first);
@@ -63,7 +65,12 @@ const releaseSigns: readonly ReleaseSign[] = [
   { range: since("3.6"), matches: ({ line }) => line.kind === "forgotLeader" },
 
   // Until 3.2, a leader that is deposed by a response takes the sender for its successor.
-  { range: "3.1-3.2", matches: ({ line, twoBefore }) => namesResponder(line, twoBefore) },
+  // "elected leader" would be no such sign, because any release prints it if the sender does lead.
+  {
+    range: "3.1-3.2",
+    matches: ({ line, twoBefore }) =>
+      line.kind === "changedLeader" && namesResponder(line, twoBefore),
+  },
   { range: since("3.3"), matches: isDeposedWithoutSuccessor },
 
   { range: "3.1-3.5", matches: countsOwnVoteBeforeRequests },

@@ -3,20 +3,37 @@
 import { newestRelease } from "#model/cluster/variants/releases.ts";
 import { isMessageType, isResponseType } from "#model/raft/message.ts";
 import type { ParsedRaftLine } from "#traces/format/raft-lines.ts";
-import type { LoggedServerSettings } from "./history.ts";
+import { type LoggedServerSettings, type MemberHistory } from "./history.ts";
 
 /**
- * Tests for a bug of etcd before 3.3: a line names as the leader a member that only sent a response
- * with a higher term, which `cause` reports.
+ * Tests whether `line` names as the leader a member from which `cause` reports only a response:
+ *
+ *     a1 [term: 7] received a MsgAppResp message with higher term from b2 [term: 8]       `cause`
+ *     a1 became follower at term 8
+ *     raft.node: a1 elected leader b2 at term 8                                           `line`
+ *
+ * Before 3.3, that is a bug of etcd, which takes the sender of any higher term for the leader. A
+ * later release prints the same lines if b2 really leads, and its heartbeat arrives next. So check
+ * {@link mayMistakeLeader} too before you distrust `line`.
  */
-export const namesResponder = (line: ParsedRaftLine, cause: ParsedRaftLine | undefined): boolean =>
-  (line.kind === "electedLeader" || line.kind === "changedLeader") &&
-  cause?.kind === "higherTerm" &&
-  isMessageType(cause.fields.type) &&
-  isResponseType(cause.fields.type) &&
-  // Those releases have no PreVote.
-  cause.fields.type !== "MsgPreVoteResp" &&
-  cause.fields.from === line.fields.lead;
+export function namesResponder(line: ParsedRaftLine, cause: ParsedRaftLine | undefined): boolean {
+  if (line.kind !== "electedLeader" && line.kind !== "changedLeader") return false;
+  if (cause?.kind !== "higherTerm") return false;
+
+  const { type, from } = cause.fields;
+  // The servers with the bug have no PreVote.
+  if (type === "MsgPreVoteResp") return false;
+  return isMessageType(type) && isResponseType(type) && from === line.fields.lead;
+}
+
+/** Tests whether a process may be older than etcd 3.3, and so have the bug of {@link namesResponder}. */
+export function mayMistakeLeader(process: MemberHistory): boolean {
+  // Without start-up lines, a pre-vote may be the only sign of a newer release.
+  if (process.versionFrom !== "line" && process.settings.preVote === true) return false;
+
+  const oldestPossible = toComparableVersion(process.version);
+  return oldestPossible === null || oldestPossible < toComparableVersion("3.3")!;
+}
 
 /**
  * Converts a version to major * 100 + minor, such as 310 for 3.10.2. Returns null if it is unknown.

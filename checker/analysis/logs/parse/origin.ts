@@ -94,11 +94,11 @@ function parsePidFromFields(fields: StructuredLogFields): number | null {
  *
  *     raft/raft.go:923              3.4
  *     etcdserver/zap_raft.go:77     3.5
- *     v3@v3.6.0/raft.go:970         3.6, and likewise 3.7
+ *     v3@v3.6.0/raft.go:970         3.6, and likewise later releases
  */
 function inferReleaseFromCaller(text: string): string | null {
   const [, directory, moduleRelease, file] =
-    /(?:^|")(raft|etcdserver|v3@v(3\.[67])[.\d]*)\/([a-z_]+)\.go:/.exec(text) ?? [];
+    /(?:^|")(raft|etcdserver|v3@v(3\.(?:[6-9]|\d\d))[.\d]*)\/([a-z_]+)\.go:/.exec(text) ?? [];
   if (directory === "raft") return "3.4";
   if (directory === "etcdserver" && file === "zap_raft") return "3.5";
   return moduleRelease ?? null;

@@ -58,7 +58,7 @@ export function parseTimeline(timeline: string): Logs {
   return {
     history: { members: voters.map(createMember), absent: [], unattributed: [], reset: null },
     order: {
-      clocks: { offsets: new Map() },
+      displayClock: { member: null, aheadMs: new Map() },
       all,
       byMember: Map.groupBy(all, ({ member }) => member.id),
     },

@@ -39,11 +39,14 @@ test.for<[string, string[], object[]]>([
   ["an old request", [ignore("MsgVote")], [{ reason: "oldTerm" }]],
   ["an old heartbeat", [ignore("MsgHeartbeat")], []],
   ["a candidate's term", hear("MsgVote", "b", 2, 3), [{ kind: "enteredTerm" }]],
-  ["a leader's term", hear("MsgApp", "b", 2, 3), []],
+  [
+    "a leader's term at the end of a log",
+    hear("MsgApp", "b", 2, 3),
+    [{ kind: "follows", leader: b }],
+  ],
   ["a deposing reply", depose("b", 2, 3), [{ oldTerm: 2, term: 3, isReply: true }]],
   ["a deposing request", [...hear("MsgVote", "b", 2, 3), lostLeader], [{ isReply: false }]],
   ["another step's loss", [...hear("MsgVote", "b", 1, 2), lostLeader], [{ kind: "enteredTerm" }]],
-  ["a successor without a reason", ["raft.node: $ changed leader from $ to $b at term 3"], []],
   [
     "another's successor",
     ["raft.node: $ changed leader from $c to $b at term 3"],
@@ -127,11 +130,6 @@ test.for<[string, string[], object[]]>([
     [{ kind: "enteredTerm", term: 3, from: b }],
   ],
   [
-    "a responder mistaken for a leader",
-    [...hear("MsgAppResp", "b", 2, 3), followB],
-    kinds("deposed"),
-  ],
-  [
     "a deposing heartbeat reply",
     [...hear("MsgHeartbeatResp", "b", 2, 3), lostLeader],
     [{ isReply: true }],
@@ -146,12 +144,6 @@ test.for<[string, string[], object[]]>([
     [...hear("MsgApp", "b", 2, 3), ...aboutEntries(6), followB],
     [{ kind: "deposed" }, { leader: b }],
   ],
-  [
-    "a successor a line later",
-    [...hear("MsgApp", "b", 2, 3), ...aboutEntries(7), followB],
-    kinds("deposed"),
-  ],
-  ["a successor beyond the step", [...hear("MsgApp", "b", 2, 3), ...aboutEntries(8), followB], []],
   ["an old pre-vote", [ignore("MsgPreVote")], []],
   [
     "a lease",
@@ -164,6 +156,26 @@ test.for<[string, string[], object[]]>([
 ])("facts: %s", async ([, lines, expected]) => {
   const history = await readLogs(writeLogs([0, "a", start(1)], [1, "a", lines]));
   expect(prepareLogs(history).facts).toMatchObject([{ kind: "started" }, ...expected]);
+});
+
+test.for<[string, string[], string[]]>([
+  ["follows a response", [...hear("MsgAppResp", "b", 2, 3), followB], ["deposed"]],
+  ["has no reason", [followB], []],
+  [
+    "is nine lines after its message",
+    [...hear("MsgApp", "b", 2, 3), ...aboutEntries(7), followB],
+    ["deposed"],
+  ],
+  ["is beyond the step", [...hear("MsgApp", "b", 2, 3), ...aboutEntries(8), followB], []],
+])("a successor that %s is believed only since etcd 3.3", async ([, lines, expected]) => {
+  async function readKinds(version: string): Promise<string[]> {
+    const history = await readLogs(writeLogs([0, "a", start(1, version)], [1, "a", lines]));
+    return prepareLogs(history)
+      .facts.slice(1)
+      .map(({ kind }) => kind);
+  }
+  expect(await readKinds("3.2.32")).toEqual(expected);
+  expect(await readKinds("3.3.0")).toEqual([...expected, "follows"]);
 });
 
 test.for<[string, string[], string[], string[]]>([

@@ -4,6 +4,7 @@ import { expect, test, vi } from "vitest";
 
 import type { Analysis } from "#checker/analysis/incident/explain/analysis.ts";
 import { findPendingDisruptions } from "#checker/analysis/incident/explain/disruption.ts";
+import type { Logs } from "#checker/analysis/incident/explain/logs.ts";
 import type { MatchResult } from "#checker/analysis/incident/explain/match.ts";
 import { findOutages, type ExplainedOutage } from "#checker/analysis/incident/explain/outages.ts";
 import * as settings from "#checker/analysis/incident/explain/settings.ts";
@@ -173,7 +174,9 @@ test.for<[string, MatchResult, string]>([
     "matches 4 of 9 election log lines. [vote]",
   ],
 ])("match: %s", ([, result, expected]) => {
-  expect(showWithLines(describeMatch(result))).toContain(expected);
+  const all = result.kind === "found" ? result.episode.members[0]!.lines : [];
+  const logs = { order: { all } } as unknown as Logs;
+  expect(showWithLines(describeMatch(result, logs))).toContain(expected);
 });
 
 test("a trace settles which campaign a refusal answers", () => {
@@ -391,7 +394,10 @@ test("a disruption before a reset gets no advice", () => {
 
 const start = { parsed: { kind: "newRaft" } };
 const findLeader = { parsed: { kind: "electedLeader", source: "node" } };
-const remove = (member: string | null) => ({ event: { kind: "removed", member } });
+const remove = (member: string | null) => ({
+  source: "server",
+  event: { kind: "removed", member },
+});
 
 /** Returns a history with the log of a, in which each line has its index as its text. */
 function logAtA(...contents: object[]) {
@@ -452,7 +458,7 @@ test.for<[string, object, RegExp]>([
   });
   const { logs } = analyze(calm, history);
   expect(
-    listUnexplained({ logs, outages: [{} as ExplainedOutage] }, [])
+    listUnexplained({ logs, outages: [{ fullDiskExits: [] } as unknown as ExplainedOutage] }, [])
       .map(showWithLines)
       .join(" "),
   ).toMatch(expected);
