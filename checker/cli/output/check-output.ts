@@ -22,6 +22,7 @@ import { isAboutSafety } from "#checker/verdict/result.ts";
 import { stateHeadline, formatRowHeadline } from "#checker/model-check/check/report/headline.ts";
 import { contrastRows } from "#checker/model-check/check/report/differences.ts";
 import { findShownTrace, findStuckRun } from "#checker/model-check/check/report/files.ts";
+import { buildOutageReport } from "#checker/model-check/check/report/outages.ts";
 import type { SavedFiles } from "#checker/model-check/check/report/saved-files.ts";
 import {
   countStates,
@@ -50,6 +51,7 @@ import { formatDuration, formatWithThousandsSeparators, wrapText } from "#traces
 import { quorateVersion } from "#traces/util/version.ts";
 import { chooseHint } from "./hints.ts";
 import { formatPath, formatSections, formatVerdict, joinParagraphs } from "./layout.ts";
+import { formatOutageTable } from "./outage-output.ts";
 import { colorVerdict, formatSplitTable, type Cell } from "./table.ts";
 
 interface ScreenOptions {
@@ -81,6 +83,9 @@ function formatHeadline(rows: readonly Row[]): readonly string[] {
 }
 
 function formatResults(rows: readonly Row[], verbose = false): (readonly string[])[] {
+  const outages = buildOutageReport(rows);
+  if (outages !== null && !rows.some(findShownTrace))
+    return [formatOutageTable(outages), formatSentences(rows.flatMap(listNotes))];
   if (rows.length === 1) return formatOneCheck(rows[0]!, verbose);
   return rows.every(coversOneScenario) ? formatComparison(rows, verbose) : formatSuites(rows);
 }
@@ -257,7 +262,9 @@ function countWork(rows: readonly Row[]): string {
 
 /** An undecided search may have saved the execution that it could not follow. */
 const hasTraceOfAnswer = (row: Row): boolean =>
-  findShownTrace(row) !== undefined || findPrimaryFailure(row)?.trace?.claim.kind === "walk";
+  findShownTrace(row) !== undefined ||
+  row.results.some(({ trace }) => trace?.hasSimulatedTimes) ||
+  findPrimaryFailure(row)?.trace?.claim.kind === "walk";
 
 function formatPaths(rows: readonly Row[], saved: SavedFiles | undefined): string[] {
   if (saved === undefined) return [];

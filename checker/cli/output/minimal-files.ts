@@ -37,5 +37,6 @@ export const fileNotes: Readonly<Partial<Record<UserFileKind, string>>> = {
   "JSON variant": "Timers and sizes are options, such as --election-timeout 3s and --members 5.",
   "variant module":
     "A suffix switches a setting, as in etcd-3.6+no-check-quorum. For other changes, see checker/docs/variants.md.",
-  scenario: 'Faults are counted, not scheduled, as in "budgets": { "crashes": 1 }.',
+  scenario:
+    'Faults are counted, as in "budgets": { "crashes": 1 }, or scheduled, as in "timeline": [{ "crash": "leader" }].',
 };

@@ -20,10 +20,13 @@ const nullableEstimateSchema = Type.Union([estimateSchema, Type.Null()]);
 /** Fewer runs than this say too little about the chance of so long a recovery. */
 export const tailEndRuns = 10;
 
-/** The time until a stable leader is elected, as estimated by simulation. */
+/**
+ * The time until a stable leader is elected, as estimated by simulation. If the field `timeline` is
+ * present, it is instead the total time in which no leader can commit.
+ */
 export const recoveryTimeEstimateSchema = strictObject({
-  /** The mean one-way latency. A message takes between half and one and a half times as long. */
-  latencyMs: amountSchema,
+  /** The mean one-way latency. A message takes between half and one and a half times as long. A timeline has none. */
+  latencyMs: Type.Optional(amountSchema),
   tickMs: countSchema,
   /** The share of each recovery time, rounded up to ticks, in ascending order of time. */
   distribution: Type.Array(
@@ -51,5 +54,7 @@ export const recoveryTimeEstimateSchema = strictObject({
   /** The chance that no leader is stable at `horizonMs`, when a run is given up. */
   unrecovered: estimateSchema,
   horizonMs: countSchema,
+  /** For a timeline of faults: the number of runs, and the chance that a run has an election with a winner. */
+  timeline: Type.Optional(strictObject({ runs: countSchema, leaderChange: estimateSchema })),
 });
 export type RecoveryTimeEstimate = InferReadonly<typeof recoveryTimeEstimateSchema>;

@@ -20,6 +20,10 @@ import {
   resolveTimedScenario,
   withPreVote,
 } from "#checker/model-check/options/setup.ts";
+import {
+  readTimelineCases,
+  type TimelineCase,
+} from "#checker/model-check/options/timeline/read-timeline.ts";
 import { roundUpToTicks } from "#checker/model-check/options/timers.ts";
 import { isModulePath } from "#checker/model-check/modules/loading/compile.ts";
 import type { RaftVariant } from "#model/cluster/variants/variants.ts";
@@ -32,6 +36,7 @@ import {
   validateCheckOptions,
   type CheckRequestOptions,
 } from "./check-options.ts";
+import { readSingleTimelineCase, selectTimelineProperties } from "./timeline-request.ts";
 
 export interface CheckRequest {
   readonly variant: RaftVariant;
@@ -46,22 +51,32 @@ export interface CheckRequest {
   readonly changes: readonly string[];
   /** Whether it is one row of several. That changes what is shown and drawn, but not what is checked. */
   readonly isCompared: boolean;
+  /** Whether it is a row after the first. A simulation of such a row saves no trace. */
+  readonly isLaterRow?: boolean;
+  /** If the scenario file has a timeline, `options.scenario` has only the initial cluster, and this has the rest. */
+  readonly timeline?: TimelineCase;
 }
 
 /** Tests whether a question is about one scenario. Any other gets the whole suite. */
 export const isAboutOneScenario = ({ options }: CheckRequest): boolean =>
   scenarioOptionNames.some((name) => options[name] !== undefined);
 
-/** @throws UsageError if an option is invalid, or a file with properties cannot be loaded. */
+/**
+ * @param chosenCase - For a scenario file with a timeline, the values to take from its lists.
+ * @throws UsageError if an option is invalid, or a file with properties cannot be loaded.
+ */
 export function createCheckRequest(
   given: RaftVariant,
   givenOptions: CheckRequestOptions = {},
+  chosenCase?: TimelineCase,
 ): CheckRequest {
   const {
     properties = [],
     maxRounds,
-    ...options
+    ...others
   } = liftSettings(validateCheckOptions(givenOptions));
+  const timeline = chosenCase ?? readSingleTimelineCase(others);
+  const options = timeline ? { ...others, scenario: timeline.scenario } : others;
   const variant = withPreVote(given, options.preVote);
 
   const [names, custom] = partition(properties, (each) => isString(each) && !isModulePath(each));
@@ -73,7 +88,8 @@ export function createCheckRequest(
   return {
     variant,
     options,
-    named,
+    named: timeline ? selectTimelineProperties(timeline, named, options) : named,
+    ...(timeline && { timeline }),
     customProperties,
     label: variant.name,
     changes,
@@ -104,21 +120,26 @@ export function listCheckRequests(
   varied: readonly CheckRequestOptions[] = [{}],
 ): CheckRequest[] {
   const rows = variants.flatMap((variant) =>
-    varied.map((own) => ({
-      variant,
-      own,
-      question: createCheckRequest(variant, { ...shared, ...own }),
-    })),
+    varied.flatMap((own) => {
+      const options = validateCheckOptions({ ...shared, ...own });
+      const cases = readTimelineCases(options);
+      return (cases.length > 0 ? cases : [undefined]).map((timeline) => ({
+        variant,
+        own,
+        question: createCheckRequest(variant, options, timeline),
+      }));
+    }),
   );
   // What all rows have in common is said once, and the rest in their labels.
   const changes = rows.map(({ question }) => question.changes).reduce((a, b) => intersection(a, b));
-  const questions = rows.map(({ variant, own, question }) => {
+  const questions = rows.map(({ variant, own, question }, i) => {
     const distinct = [
       ...describeOptions(pick(own, ["scenario", "latency", "maxRounds"])),
       ...difference(question.changes, changes),
+      ...Object.entries(question.timeline?.choices ?? {}).map((choice) => choice.join("=")),
     ];
     const label = [variant.name, ...distinct].join(" / ");
-    return { ...question, label, changes, isCompared: rows.length > 1 };
+    return { ...question, label, changes, isCompared: rows.length > 1, isLaterRow: i > 0 };
   });
   rejectDuplicate(
     questions.map(({ label }) => label),

@@ -11,6 +11,7 @@ import {
 } from "#checker/model-check/methods/scopes.ts";
 import { stableTimeouts } from "#checker/model-check/methods/simulation/simulator.ts";
 import { matchesName } from "#checker/model-check/options/property-files.ts";
+import { describeRoundTrips } from "#checker/model-check/options/timeline/timeline.ts";
 import { declaresNotices } from "#model/cluster/requests/own-inputs.ts";
 import { hasPowerLosses } from "#model/cluster/scenarios/scenarios.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
@@ -100,6 +101,20 @@ function listScopeBounds(scope: AnyScope | AgainstBaseScope, setup: ModelSetup):
         detectionTime,
       ]);
       return { ...cluster, ...start, latencyMs: scope.latencyMs, events: [], conditions };
+    }
+    case "timeline": {
+      const { faults, roundTripsMs, writesPerSecond } = scope.timeline;
+      const start = pick(listScenarioBounds(setup), ["overrides", "broken"]);
+      const conditions = compact([
+        describeRoundTrips(roundTripsMs),
+        ...faults.map(({ description }) => description),
+        writesPerSecond > 0 && `${writesPerSecond} writes per second`,
+        `a leader is stable once it could commit for ${stableTimeouts} timeouts`,
+        "no packet loss",
+        ...timedRunConditions,
+        detectionTime,
+      ]);
+      return { ...cluster, ...start, conditions };
     }
     case "catchUp": {
       const conditions = ["one run, until the follower has caught up"];

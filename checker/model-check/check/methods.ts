@@ -58,6 +58,7 @@ import type {
   ScenarioScope,
 } from "#checker/model-check/methods/scopes.ts";
 import { recoverySimulation } from "#checker/model-check/methods/simulation/recovery-time.ts";
+import { timelineSimulation } from "#checker/model-check/methods/simulation/timeline/estimate-outage.ts";
 import { listUncoveredFeatures } from "#model/cluster/features.ts";
 import { hasPowerLosses } from "#model/cluster/scenarios/scenarios.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
@@ -82,6 +83,8 @@ export function selectMethods(problem: AnyProblem, options: ProgressOptions = {}
       return [defineStartSearch(options)];
     case "latency":
       return [recoverySimulation];
+    case "timeline":
+      return [timelineSimulation];
     case "trace":
       return [repetition];
   }

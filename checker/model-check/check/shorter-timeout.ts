@@ -45,6 +45,7 @@ function isTooLarge(row: Row): boolean {
   const isUsersOwn = typeof scenario === "string" ? isJsonFile(scenario) : scenario !== undefined;
   // The rows of a comparison must keep the same settings.
   if (!isUsersOwn || row.question.isCompared) return false;
+  if (row.question.timeline !== undefined) return false;
 
   const culprit = findPrimaryFailure(row);
   if (culprit?.verdict !== "unknown" || culprit.cause === "suspicion") return false;

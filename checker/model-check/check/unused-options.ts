@@ -92,7 +92,7 @@ export function rejectUnusedOptions(
   }
 }
 
-const isSimulation = ({ scope }: Task): boolean => "latencyMs" in scope;
+const isSimulation = ({ scope }: Task): boolean => "latencyMs" in scope || "timeline" in scope;
 const isRandom = (task: Task): boolean =>
   isSimulation(task) || getScopeTraits(task.scope).isSampled === true;
 

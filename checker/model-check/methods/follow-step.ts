@@ -44,7 +44,8 @@ export function followStep(path: Path, { action, call }: RunStep): boolean {
 /** The fields that say what chance has decided about an action, in a trace or in a schedule. */
 const chanceFields = ["draw", "draws", "fires"];
 
-const isSameAction = (a: object, b: object): boolean =>
+/** Tests whether two actions are equal, apart from their random timeouts. */
+export const isSameAction = (a: object, b: object): boolean =>
   isJsonEqual(omit(a, chanceFields as never[]), omit(b, chanceFields as never[]));
 
 /**

@@ -7,7 +7,7 @@
  * bounds of its trace.
  */
 
-import { omit, pickBy, sumBy, uniq } from "es-toolkit";
+import { isEqual, omit, pickBy, sumBy, uniq, uniqWith } from "es-toolkit";
 
 import { createUnreducedStateMachine } from "#checker/core/exhaustive/traces/concretize.ts";
 import { markDifferences } from "#checker/core/variant-steps/differences.ts";
@@ -38,8 +38,16 @@ export interface FollowedRun {
   readonly path: Path;
 }
 
-/** Takes the steps of a run, up to the first one that the bounds of the model forbid. */
-export function followRun(start: ModelSetup, steps: readonly RunStep[]): FollowedRun {
+/**
+ * Takes the steps of a run, up to the first one that the bounds of the model forbid.
+ *
+ * @param follow - Extends the path by a step, and returns whether the model has that step.
+ */
+export function followRun<Step extends RunStep>(
+  start: ModelSetup,
+  steps: readonly Step[],
+  follow: (path: Path, step: Step) => boolean = followStep,
+): FollowedRun {
   const setup = allowFaults(start, steps);
   const cluster = createReducedCluster(setup, stepNode);
   // To list a crash, the model tries out a module's restarts. That is slow, and most steps can do without it.
@@ -52,7 +60,7 @@ export function followRun(start: ModelSetup, steps: readonly RunStep[]): Followe
     const isUsual = kind === "tick" || kind === "deliver";
     return listEnabledSteps(isUsual ? faultless : cluster, state, member);
   });
-  for (const step of steps) if (!followStep(path, step)) break;
+  for (const step of steps) if (!follow(path, step)) break;
   return { setup, cluster, machine: createUnreducedStateMachine(cluster), path, steps };
 }
 
@@ -90,7 +98,7 @@ export function allowFaults(setup: ModelSetup, steps: readonly RunStep[]): Model
   const cutLinks = steps.flatMap(({ action }) =>
     action.kind === "cut" ? { from: action.member, ...action.link! } : [],
   );
-  if (cutLinks.length > 0) scenario.flappingLinks = cutLinks;
+  if (cutLinks.length > 0) scenario.flappingLinks = uniqWith(cutLinks, isEqual);
 
   const snapshotIndexes = steps.flatMap(({ action }) =>
     action.kind === "compact" ? (action.index ?? []) : [],

@@ -9,12 +9,14 @@
 import type { Trace } from "#traces/format/documents.ts";
 import type { Problem } from "#checker/core/findings/method.ts";
 import type { Property } from "#checker/core/properties/properties.ts";
+import type { Timeline } from "#checker/model-check/options/timeline/timeline.ts";
 
 export type AnyScope =
   | ScenarioScope
   | AnyStateScope
   | AnyNetworkScope
   | LatencyScope
+  | TimelineScope
   | SampleScope
   | CatchUpScope
   | StartsScope
@@ -76,6 +78,14 @@ export interface LatencyScope extends Pick<Sampling, "seed" | "effort"> {
   readonly kind: "latency";
   /** The mean one-way latency of a message. */
   readonly latencyMs: number;
+}
+
+/** Random executions of the problem's `setup`, with the network and the faults of a timeline. */
+export interface TimelineScope extends Pick<Sampling, "seed" | "effort"> {
+  readonly kind: "timeline";
+  readonly timeline: Timeline;
+  /** Whether to save one of the executions as a trace. */
+  readonly recordsRun: boolean;
 }
 
 /**
@@ -144,6 +154,7 @@ export type ScopeKind = (AnyScope | AgainstBaseScope)["kind"];
 const scopeTraits: Readonly<Record<ScopeKind, ScopeTraits>> = {
   scenario:    { hasOneStart: true, keepsToScenario: true },
   latency:     { hasOneStart: true, keepsToScenario: true },
+  timeline:    { hasOneStart: true },
   catchUp:     { hasOneStart: true, isGlimpse: true },
   trace:       { hasOneStart: true },
   anyNetwork:  { hasOneStart: true, excludesRequests: true, isReplaceable: true },

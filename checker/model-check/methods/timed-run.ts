@@ -27,8 +27,6 @@ import type { RaftRules } from "#model/raft/rules.ts";
 /** A tick or a delivery, and when it is due. A clock keeps its appointment, and moves it on with each tick. */
 interface Appointment {
   at: number;
-  /** For a tick that a stall has put off, when the following one is due. */
-  next?: number | undefined;
   readonly action: MemberAction & { readonly kind: "tick" | "deliver" };
 }
 
@@ -52,7 +50,7 @@ export abstract class TimedRun<Step extends Pick<MemberStep, "member" | "sent">>
   protected abstract apply(action: MemberAction): Step | null;
 
   /** Returns how long a message takes, or null if it is lost. */
-  protected abstract drawLatency(from: NodeId, to: NodeId): number | null;
+  protected abstract drawLatency(from: NodeId, to: NodeId, message: Message): number | null;
 
   /** Returns the time until the first tick of a member that starts now. */
   protected abstract drawTickOffset(member: NodeId): number;
@@ -72,7 +70,10 @@ export abstract class TimedRun<Step extends Pick<MemberStep, "member" | "sent">>
 
   /** Lets time pass. Once `isOver` returns true, steps that were due are left out, so the run must end there. */
   wait(ticks: number, isOver?: () => boolean): void {
-    const until = this.now + ticks;
+    this.waitUntil(this.now + ticks, isOver);
+  }
+
+  waitUntil(until: number, isOver?: () => boolean): void {
     while (this.#agenda.length > 0 && this.#agenda.at(-1)!.at <= until && !isOver?.()) {
       const appointment = this.#agenda.pop()!;
       this.now = appointment.at;
@@ -84,8 +85,7 @@ export abstract class TimedRun<Step extends Pick<MemberStep, "member" | "sent">>
 
   /** Schedules a member's next tick, and lets its server do what precedes this one. */
   #prepareTick(appointment: Appointment): void {
-    appointment.at = appointment.next ?? appointment.at + 1;
-    appointment.next = undefined;
+    appointment.at += 1;
     this.#schedule(appointment);
 
     const { members, rules } = this;
@@ -118,20 +118,6 @@ export abstract class TimedRun<Step extends Pick<MemberStep, "member" | "sent">>
     this.start(members);
   }
 
-  /**
-   * Puts off all that is due at a member. Its messages wait in their sockets. Of its ticks, Go's ticker keeps
-   * one, and the later ones keep their offset.
-   */
-  protected holdUntil(member: NodeId, until: number): void {
-    const isHeld = ({ at, action }: Appointment) => action.member === member && at < until;
-    const held = this.#agenda.filter(isHeld).reverse();
-    this.#agenda = this.#agenda.filter((appointment) => !isHeld(appointment));
-    for (const { at, action } of held)
-      this.#schedule({ at: until, next: at + Math.ceil(until - at), action });
-    for (let link = member - 1; link < this.#lastArrivals.length; link += this.members.length)
-      this.#lastArrivals[link] = Math.max(this.#lastArrivals[link]!, until);
-  }
-
   /** The number of messages in flight, and of running clocks. */
   get appointments(): number {
     return this.#agenda.length;
@@ -150,7 +136,7 @@ export abstract class TimedRun<Step extends Pick<MemberStep, "member" | "sent">>
 
   #send(from: NodeId, message: Message): void {
     const { to } = message;
-    const latency = canReach(this.members, from, to) ? this.drawLatency(from, to) : null;
+    const latency = canReach(this.members, from, to) ? this.drawLatency(from, to, message) : null;
     if (latency === null) return;
 
     const link = (from - 1) * this.members.length + to - 1;

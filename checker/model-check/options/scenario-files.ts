@@ -25,12 +25,9 @@ import { defaultMaxInflight } from "#model/cluster/setup.ts";
 import { asNodeId } from "#model/raft/ids.ts";
 import { listSingleChanges } from "#model/raft/membership.ts";
 import type { SingleChange } from "#model/raft/node.ts";
-import {
-  scenarioFileSchema,
-  timelineFields,
-  type ScenarioFile,
-} from "#traces/format/input-files.ts";
+import { scenarioFileSchema, type ScenarioFile } from "#traces/format/input-files.ts";
 import { parseDocument } from "#traces/format/read.ts";
+import { timelineFieldSchemas } from "#traces/format/timeline-fields.ts";
 import { pickDefined } from "#traces/util/pick-defined.ts";
 import { toPlainData } from "#traces/util/plain-data.ts";
 import { getByName } from "#traces/util/suggest.ts";
@@ -43,7 +40,7 @@ import {
   rejectDuplicate,
 } from "./scenario-members.ts";
 import { countPauseTicks } from "./timers.ts";
-import { readTextFile, rejectBuiltInName } from "#checker/core/user-files.ts";
+import { isJsonFile, readTextFile, rejectBuiltInName } from "#checker/core/user-files.ts";
 
 /**
  * @param tickMs - The tick in which to count the file's durations, if an option replaces the file's own.
@@ -59,6 +56,23 @@ export const parseScenarioDocument = (
   tickMs?: number,
 ): Scenario => buildScenario(toPlainData(file, where), where, tickMs);
 
+/**
+ * Reads the value of the option `scenario`, and checks it only against the schema. Returns null if the
+ * option is absent, or names a built-in scenario.
+ */
+export function readScenarioDocument(
+  given: string | ScenarioFile | undefined,
+): Pick<ParsedFile, "file" | "where"> | null {
+  if (typeof given === "object")
+    return { file: validateFile(toPlainData(given, "scenario"), "scenario"), where: "scenario" };
+  if (given === undefined || !isJsonFile(given)) return null;
+  const file = loadUserFile("scenario", () => validateFile(readTextFile(given), given));
+  return { file, where: given };
+}
+
+const validateFile = (source: string | object, where: string): ScenarioFile =>
+  unwrapOrThrowUsageError(parseDocument(scenarioFileSchema, source), where);
+
 /** A file that matches the schema, with the facts that every later step needs. */
 interface ParsedFile {
   readonly file: ScenarioFile;
@@ -72,13 +86,12 @@ interface ParsedFile {
 }
 
 function buildScenario(source: string | object, where: string, tickMs?: number): Scenario {
-  const file: ScenarioFile = unwrapOrThrowUsageError(
-    parseDocument(scenarioFileSchema, source),
-    where,
-  );
-  const timed = Object.keys(timelineFields).find((field) => field in file);
-  if (timed !== undefined)
-    throw new UsageError(`${where}: only "quorate simulate" reads ${timed}.`);
+  const file = validateFile(source, where);
+  // A check removes these fields first (see timeline/read-timeline.ts). Other commands would ignore them.
+  const simulated = Object.keys(timelineFieldSchemas).find((field) => field in file);
+  if (simulated !== undefined)
+    throw new UsageError(`${where}: only "quorate check" can simulate the field "${simulated}".`);
+
   const base = getByName(
     "scenario",
     file.extends ?? "rejoin",

@@ -122,7 +122,7 @@ test("a scenario with nodes is pointed to cluster", async (context) => {
 });
 
 test.for([
-  ["check --scenario FILE", '{"events": []}', /mean "budgets".*not scheduled/s],
+  ["check --scenario FILE", '{"events": []}', /mean "budgets".*scheduled, as in "timeline"/s],
   ["check FILE", '{"extends": "3.5", "rules": {"electionTimeout": 1}}', /--election-timeout/],
   ["check FILE", '{"format": "quorate-scenario"}', /--scenario FILE/],
 ] as const)("%s says where %s belongs", async ([line, text, advice], context) => {

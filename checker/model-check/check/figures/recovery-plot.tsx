@@ -42,8 +42,10 @@ export function RecoveryPlot({ rows, mark }: RecoveryPlotProps) {
       ))}
       <p class="bounds">
         A curve ends where only {tailEndRuns} simulated runs are left, so longer outages are not
-        ruled out. Messages take about {latencies.join(" or ")} ms. Votes can therefore split, and a
-        run can need more rounds than the worst case with zero message delay.
+        ruled out.{" "}
+        {latencies.length > 0
+          ? `Messages take about ${latencies.join(" or ")} ms. Votes can therefore split, and a run can need more rounds than the worst case with zero message delay.`
+          : "The outage is the total time in which no leader can commit."}
       </p>
     </section>
   );

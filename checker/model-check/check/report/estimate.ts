@@ -46,3 +46,14 @@ export function formatPercentage(chance: Estimate): string {
 }
 
 const isImprecise = ({ value, low, high }: Estimate) => high > 1.5 * value || value > 1.5 * low;
+
+/** Returns a text such as "28% (21-36)" or "0% (0-0.4)". */
+export const formatChanceWithInterval = ({ value, low, high }: Estimate): string =>
+  `${formatPercentDigits(value)}% (${formatPercentDigits(low)}-${formatPercentDigits(high)})`;
+
+/** Near 0 and 100 it adds a digit, so that a rare event does not look impossible. */
+export function formatPercentDigits(chance: number): string {
+  const distanceFromCertain = Math.min(chance, 1 - chance);
+  if (distanceFromCertain === 0 || distanceFromCertain > 0.005) return (100 * chance).toFixed(0);
+  return (100 * chance).toFixed(Math.ceil(-Math.log10(100 * distanceFromCertain)));
+}

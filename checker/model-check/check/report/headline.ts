@@ -30,6 +30,7 @@ import { listUnsupported, type OptionalFeature } from "#model/cluster/variants/u
 import { endSentence, formatList } from "#traces/util/format.ts";
 import { comparedFigures, describeComparison, findComparison } from "./comparison.ts";
 import { formatLacks } from "./differences.ts";
+import { buildOutageReport } from "./outages.ts";
 import { findShownBug } from "./known-bugs.ts";
 import { nameBlamed } from "#checker/model-check/check/rollout/rollout-lines.ts";
 import { coversOneScenario } from "./table.ts";
@@ -150,6 +151,9 @@ function stateDifference(row: Row): string {
  * of one scenario and an estimate do.
  */
 export function stateHeadline(rows: readonly Row[]): { answer?: OverallVerdict; text: string } {
+  const outageFinding = buildOutageReport(rows)?.headline;
+  if (outageFinding) return { text: outageFinding };
+
   const answer = decideOverallVerdict(...rows);
   if (rows.length > 1) {
     if (isOnlyEstimated(rows) && rows.every(findComparison))

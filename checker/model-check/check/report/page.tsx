@@ -3,6 +3,7 @@
 import { compact, partition } from "es-toolkit";
 
 import type { Verdict } from "#checker/verdict/result.ts";
+import { OutageTable } from "#checker/model-check/check/figures/outage-table.tsx";
 import { RecoveryPlot } from "#checker/model-check/check/figures/recovery-plot.tsx";
 import { StateSpaces } from "#checker/model-check/check/figures/state-spaces.tsx";
 import type { Row } from "#checker/model-check/check/result.ts";
@@ -17,6 +18,7 @@ import { renderDocument } from "#traces/render/html/page.tsx";
 import { stateHeadline, formatRowHeadline } from "./headline.ts";
 import { describeExtent, describeFigures, findComparison } from "./comparison.ts";
 import { contrastRows } from "./differences.ts";
+import { buildOutageReport } from "./outages.ts";
 import {
   describeScenarioBounds,
   explainAssumptionMarker,
@@ -39,6 +41,7 @@ export async function renderResultPage(rows: readonly Row[], pages: Pages): Prom
     recovery: row.results.find(({ recovery }) => recovery)?.recovery,
     stateSpace: linkLoops(row, pages),
   }));
+  const outages = buildOutageReport(rows);
   const remarks = compact([
     tabulate(rows).titles.length > 0 && introduceDefaultScenario(rows),
     ...contrastRows(rows),
@@ -56,10 +59,16 @@ export async function renderResultPage(rows: readonly Row[], pages: Pages): Prom
       <div class="beside">
         <section>
           {rows.length > 1 && <Suites rows={rows} pages={pages} />}
-          <Table rows={rows} pages={pages} />
-          <p class="bounds">
-            <Prose text={describeScenarioBounds(rows).join(" ")} />
-          </p>
+          {outages === null ? (
+            <>
+              <Table rows={rows} pages={pages} />
+              <p class="bounds">
+                <Prose text={describeScenarioBounds(rows).join(" ")} />
+              </p>
+            </>
+          ) : (
+            <OutageTable report={outages} />
+          )}
           {rows.length === 1 && <SearchLines row={rows[0]!} />}
           {remarks.map((text) => (
             <p class="bounds">

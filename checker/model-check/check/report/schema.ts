@@ -63,6 +63,7 @@ export const recoveryFields = [
   "atLeast",
   "unrecovered",
   "horizonMs",
+  "timeline",
 ] as const;
 
 /** What a property that counts or measures something has found. */

@@ -24,7 +24,7 @@ import {
 } from "#checker/model-check/check/result.ts";
 import type { Estimate, RecoveryTimeEstimate } from "#checker/core/findings/recovery-estimate.ts";
 import { findProgressProperty } from "#checker/core/properties/properties.ts";
-import { formatPercentage } from "./estimate.ts";
+import { formatChanceWithInterval, formatPercentage } from "./estimate.ts";
 
 export interface ResultTable {
   readonly titles: readonly string[];
@@ -149,7 +149,7 @@ function formatWorstTime(ticks: number, { bounds }: Result): string {
 }
 
 function describeRecovery(estimate: RecoveryTimeEstimate): string {
-  const { atLeast, meanMs, p99Ms, distribution, tickMs } = estimate;
+  const { atLeast, meanMs, p99Ms, distribution, tickMs, timeline } = estimate;
   const [tail] = atLeast;
   if (tail?.chance.value === 0) {
     const longestMs = distribution.at(-1)![0] * tickMs;
@@ -157,7 +157,10 @@ function describeRecovery(estimate: RecoveryTimeEstimate): string {
   }
   if (tail !== undefined)
     return `${formatPercentage(tail.chance)} take ${tail.ms / 1000} s or more`;
-  return `${formatSeconds(meanMs)} / ${formatSeconds(p99Ms)}`;
+  const times = `${formatSeconds(meanMs)} / ${formatSeconds(p99Ms)}`;
+  if (timeline === undefined) return times;
+  if (meanMs === null) return describeMean(estimate);
+  return `${times} without commits; leader changes in ${formatChanceWithInterval(timeline.leaderChange)}`;
 }
 
 /** Returns a text such as "3.6 s". There is no mean if some runs have not recovered. */

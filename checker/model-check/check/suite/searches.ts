@@ -25,6 +25,7 @@ import {
   resolveModelOptions,
   resolveScenario,
 } from "#checker/model-check/options/setup.ts";
+import { defaultLatencyMs } from "#checker/model-check/options/timeline/read-timeline.ts";
 import { minServerElectionTick, withTimers } from "#checker/model-check/options/timers.ts";
 import {
   defaultSearchConfig,
@@ -490,39 +491,37 @@ function withAnyNetwork(setup: ModelSetup): ModelSetup {
 
 // Simulation
 
-/** The mean one-way latency, as between the data centers of one region. */
-const usualLatencyMs = 10;
-
 /** A simulation stores each state of a member once. A cluster that never settles has ever new ones. */
 const maxSimulatedStates = 300_000;
 
 /** Random timeouts and latencies in the user's scenario. A table needs only a part of the usual `size`. */
 export const simulation =
   (size: number): SearchLister =>
-  (question) => {
-    const { latency: latencyMs = usualLatencyMs, seed = 1, effort = 1 } = question.options;
-    const setup = buildAskedSetup(question);
-    // In a plain check, more effort goes into the search for bugs, which many workers can share.
-    const isPlain = !isAboutOneScenario(question) && question.named.length === 0;
-    const scope = {
-      kind: "latency",
-      latencyMs,
-      seed,
-      effort: isPlain ? size : size * effort,
-    } as const;
-    const where = `in a simulation of ${setup.scenario.name}`;
-    const name = {
-      kind: "simulation",
-      id: "simulation",
-      where,
-      scenario: setup.scenario.name,
-    } as const;
-    const search = { name, scope, setup, maxStates: maxSimulatedStates };
-    if (hasProbabilities(setup) && !asksForRequests(question)) return [search];
+  (question) => [simulationOf(question, buildAskedSetup(question), size)];
 
-    const reason = `the model has no probabilities for its faults, requests or network; ${adviseOnSimulation(question, setup)}`;
-    return [withSkipReason(search, "undecidable", reason)];
-  };
+export function simulationOf(question: CheckRequest, setup: ModelSetup, size: number): Search {
+  const { latency: latencyMs = defaultLatencyMs, seed = 1, effort = 1 } = question.options;
+  // In a plain check, more effort goes into the search for bugs, which many workers can share.
+  const isPlain = !isAboutOneScenario(question) && question.named.length === 0;
+  const scope = {
+    kind: "latency",
+    latencyMs,
+    seed,
+    effort: isPlain ? size : size * effort,
+  } as const;
+  const where = `in a simulation of ${setup.scenario.name}`;
+  const name = {
+    kind: "simulation",
+    id: "simulation",
+    where,
+    scenario: setup.scenario.name,
+  } as const;
+  const search = { name, scope, setup, maxStates: maxSimulatedStates };
+  if (hasProbabilities(setup) && !asksForRequests(question)) return search;
+
+  const reason = `the model has no probabilities for its faults, requests or network; ${adviseOnSimulation(question, setup)}`;
+  return withSkipReason(search, "undecidable", reason);
+}
 
 /**
  * A change and its base in the same cases, with the same random numbers. Most differences between
@@ -557,7 +556,7 @@ function adviseOnSimulation(question: CheckRequest, setup: ModelSetup): string {
   if (asksForRequests(question)) return "leave out the requests";
   if (!hasFaults(setup) && (question.options.delay ?? "sync") !== "sync")
     return "use --latency instead of --delay";
-  return "TimeToStableLeader gives the worst case, and a scenario can begin after the fault, as --scenario leader-down does";
+  return 'TimeToStableLeader gives the worst case, a scenario file can give each fault a time in its "timeline", and a scenario can begin after the fault, as --scenario leader-down does';
 }
 
 const asksForRequests = ({ options }: CheckRequest): boolean =>

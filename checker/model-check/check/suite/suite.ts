@@ -91,6 +91,7 @@ import {
   withSkipReason,
   type SearchLister,
 } from "./searches.ts";
+import { requestedSimulation } from "./timeline-search.ts";
 
 /** Returns what a check runs, in order, after any searches that the user has asked for. */
 export function selectSuite(question: CheckRequest): readonly SuiteLine[] {
@@ -337,6 +338,6 @@ const deciders: readonly Decider[] = [
   [when(mayShortenLag, shortRejoinFallback),       ofProgress,  required],
   [scenarioWithinTiming("reads"),                  ["reads"]],
   [scenarioWithinTiming("rejoin"),                 ["user"]],
-  [simulation(1),                                  ["recoveryTime"]],
+  [requestedSimulation,                            ["recoveryTime"]],
   [againstBase,                                    ["comparison"]],
 ];

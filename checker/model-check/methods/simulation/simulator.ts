@@ -27,6 +27,7 @@ import type { ModelSetup } from "#model/cluster/setup.ts";
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
 import { findDeclaredQuorum } from "#model/cluster/variants/variant-modules.ts";
 import type { NodeId } from "#model/raft/ids.ts";
+import type { Message } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import type { QuorumRule } from "#model/raft/rules.ts";
 import { StepGraph, drawOutcome, type LinkedState, type SimulatedStep } from "./steps.ts";
@@ -55,6 +56,7 @@ export class Simulator {
   /** The longest base election timeout of any member. */
   readonly timeoutMs: number;
   readonly shortestTimeoutMs: number;
+  /** Whether the model has only the built-in rules, and no broken link or other unusual feature. */
   readonly hasBuiltInRules: boolean;
   /** The rule for quorums that a module declares, if any. */
   readonly quorum: QuorumRule | undefined;
@@ -122,7 +124,7 @@ export class SimulatedRun extends TimedRun<SimulatedStep> {
   #stepsSinceTick = 0;
 
   constructor(
-    protected readonly simulator: Simulator,
+    private readonly simulator: Simulator,
     states: readonly LinkedState[],
   ) {
     super(
@@ -199,7 +201,7 @@ export class SimulatedRun extends TimedRun<SimulatedStep> {
     }
   }
 
-  protected override drawLatency(_from: NodeId, _to: NodeId): number | null {
+  protected override drawLatency(_from: NodeId, _to: NodeId, _message: Message): number | null {
     const { latency, tickMs, drawFraction } = this.simulator;
     const spreadMs = latency[1] - latency[0];
     return (latency[0] + (spreadMs === 0 ? 0 : drawFraction() * spreadMs)) / tickMs;

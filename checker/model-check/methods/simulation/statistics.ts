@@ -36,7 +36,7 @@ export function summarizeBatches(
   batches: Batches,
   tickMs: number,
   durationsMs: readonly number[],
-): Omit<RecoveryTimeEstimate, "latencyMs" | "horizonMs"> {
+): Omit<RecoveryTimeEstimate, "latencyMs" | "horizonMs" | "timeline"> {
   const sorted = batches.flat().sort((a, b) => a.ms - b.ms || 0);
   const unrecovered = estimateChance(batches, Infinity);
   const estimateIfRecovered = (field: "ms" | "campaigns" | "stepDowns"): Estimate | null =>
@@ -89,7 +89,22 @@ function estimateMean(batches: Batches, measure: (sample: Sample) => number): Es
 }
 
 /** An event that n independent runs do not show has a chance of less than this number over n. */
-const maxUnseenRuns = -Math.log(0.025);
+export const maxUnseenRuns = -Math.log(0.025);
+
+/**
+ * Estimates the chance of an event that `count` of `total` independent runs have shown. This is Wilson's
+ * score interval, which has a sensible upper limit even if `count` is 0.
+ */
+export function estimateProportion(count: number, total: number): Estimate {
+  const z = 1.96;
+  const center = (count + z ** 2 / 2) / (total + z ** 2);
+  const margin = (z * Math.sqrt((count * (total - count)) / total + z ** 2 / 4)) / (total + z ** 2);
+  return {
+    value: count / total,
+    low: count === 0 ? 0 : center - margin,
+    high: count === total ? 1 : center + margin,
+  };
+}
 
 /** Tests whether too few batches have a run that takes `minMs` for their spread to be trusted. */
 export const isRarelyReached = (batches: Batches, minMs: number): boolean =>
