@@ -68,7 +68,7 @@ export function describeRules({
     const [from, to] = [rollout.from, rollout.to].map(({ name, rules }) =>
       describeRules({ variant: name, rules }),
     );
-    return `a rollout from ${from} to ${to}`;
+    return `a rolling upgrade from ${from} to ${to}`;
   }
   // A module with `storage` gets this rule only as a default, which its `sync` replaces.
   const { fsync, ...others } = rules;

@@ -1,9 +1,9 @@
 /**
- * Words a step in which a variant does something other than its base would have done. A reader needs
- * the circumstances that the module saw, and the differences in its result:
+ * Describes a step in which a variant does something other than its base would have done. A reader needs
+ * the input and the state that the module saw, and the differences in its result:
  *
- *     on MsgAppResp {term 2, index 3}; own state was {acks 1}
- *     commit: 3 (base: 2)
+ *     on MsgAppResp {term 2, index 3}; custom state was {acks 1}
+ *     commit is 3 (base: 2)
  */
 
 import { groupBy, partition } from "es-toolkit";
@@ -36,18 +36,14 @@ export function describeDeparturesFromBase(step: TraceStep): string[] {
   const byValues = groupBy(others, ({ value, base }) => `${value} (base: ${base})`);
   return [
     ...Object.entries(byValues).map(
-      ([values, group]) => `${group.map(({ field }) => field).join(", ")}: ${values}`,
+      ([values, group]) => `${group.map(({ field }) => field).join(", ")} is ${values}`,
     ),
-    ...own.map(({ value }) => `own state becomes ${value}`),
+    ...own.map(({ value }) => `custom state becomes ${value}`),
   ];
 }
 
-/** Describes what a step may have depended on, beyond what its sentence tells. The text may be empty. */
-export function describeStepCircumstances({
-  member,
-  before,
-  traceStep,
-}: TraceTimelineStep): string {
+/** Describes what a step may have depended on, beyond what its sentence says. The text may be empty. */
+export function describeStepContext({ member, before, traceStep }: TraceTimelineStep): string {
   const state = before.get(member)!;
   const message = receivedMessageOf(traceStep);
   const facts: string[] = [];
@@ -59,15 +55,15 @@ export function describeStepCircumstances({
   if ("fires" in traceStep.action)
     facts.push(`on tick ${state.electionElapsed! + 1} of its election timer`);
   if (state.isApplyPaused) facts.push(`applied index was ${state.applied}`);
-  // In a rollout, the declared state is that of both variants together.
+  // In a rolling upgrade, the declared state is that of both variants together.
   const own = state.version ? state.own : (state.own ?? traceStep.declaredOwn);
   if (own && !("upgrades" in traceStep.action))
-    facts.push(`own state was ${formatOwnState({ ...state, own })}`);
+    facts.push(`custom state was ${formatOwnState({ ...state, own })}`);
   return facts.join("; ");
 }
 
-/** The words for those fields of a member whose names are not plain. */
-const fieldWords: Readonly<Record<string, string>> = {
+/** Readable names for the fields whose names in the model are abbreviated or unclear. */
+const fieldLabels: Readonly<Record<string, string>> = {
   lead: "leader",
   commit: "commit index",
   applied: "applied index",
@@ -75,15 +71,17 @@ const fieldWords: Readonly<Record<string, string>> = {
   votes: "votes received",
   reads: "pending reads",
   pendingConfIndex: "index of the pending change",
-  leadTransferee: "hands over to",
+  leadTransferee: "transferee",
   electionElapsed: "election timer",
   heartbeatElapsed: "heartbeat timer",
   timeout: "election timeout",
-  own: "own state",
+  own: "custom state",
 };
 
-const wordField = (field: string): string =>
-  Object.hasOwn(fieldWords, field) ? fieldWords[field]! : field.replace(/^Msg\w+/, nameMessageType);
+const labelField = (field: string): string =>
+  Object.hasOwn(fieldLabels, field)
+    ? fieldLabels[field]!
+    : field.replace(/^Msg\w+/, nameMessageType);
 
 /** Spells out all differences of a step for a page. Fields with the same two values share a row. */
 export function tabulateDifferences(step: TraceTimelineStep): StepDifferences | undefined {
@@ -94,9 +92,9 @@ export function tabulateDifferences(step: TraceTimelineStep): StepDifferences | 
   const groups = Map.groupBy(all, ({ value, base }) => `${value}\n${base}`);
   return {
     key: `${differs.join()} ${step.events[0]!.kind}`,
-    circumstances: describeStepCircumstances(step),
+    context: describeStepContext(step),
     values: [...groups.values()].map((group) => ({
-      fields: group.map(({ field }) => wordField(field)).join(", "),
+      fields: group.map(({ field }) => labelField(field)).join(", "),
       value: spellOutValue(group[0]!.value),
       base: spellOutValue(group[0]!.base),
     })),

@@ -1,4 +1,4 @@
-/** Classifies the messages of a trace, and names them for a reader, as in "ack of 3" or "entries 2-4". */
+/** Classifies the messages of a trace, and names them for a reader, as in "ack of index 3" or "entries 2-4". */
 
 import { isElectionType, isResponseType, isVoteRequestType } from "#model/raft/message.ts";
 import type { TraceStep } from "#traces/format/documents.ts";
@@ -20,8 +20,8 @@ export function nameMessage({ own, ...message }: TraceMessage): string {
   if (own !== undefined) return `${nameMessage(message)} ${formatOwnState({ own })}`;
   const { type, index = 0, entries = [], reject } = message;
   if (reject) return "rejection";
-  if (type === "MsgAppResp") return index === 0 ? "reply" : `ack of ${index}`;
-  if (type === "MsgSnap") return `snapshot at ${index}`;
+  if (type === "MsgAppResp") return index === 0 ? "reply" : `ack of index ${index}`;
+  if (type === "MsgSnap") return `snapshot up to index ${index}`;
   if (type !== "MsgApp") return nameMessageType(type);
   return entries.length === 0 ? "empty append" : nameEntries(index + 1, entries.at(-1)!.last);
 }
@@ -40,7 +40,7 @@ const messageNouns: Readonly<Record<string, string>> = {
   MsgHeartbeat: "heartbeat",
   MsgHeartbeatResp: "heartbeat ack",
   MsgTransferLeader: "transfer request",
-  MsgTimeoutNow: "order to campaign",
+  MsgTimeoutNow: "request to campaign (MsgTimeoutNow)",
   MsgSnap: "snapshot",
   MsgSnapStatus: "snapshot report",
   MsgReadIndex: "read request",

@@ -5,7 +5,7 @@ import { upperFirst } from "es-toolkit";
 import { memoizeByObject } from "#model/memoize.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { describeTraceConfiguration } from "./configuration.ts";
-import { describeCycle, listEvents, nameSteps } from "./counterexample.ts";
+import { describeCycle, listEvents, mapStepsToEvents, nameSteps } from "./counterexample.ts";
 import { buildTraceTimeline, formatTraceTitle } from "./from-trace.ts";
 import type { PageHeaderData, PageLink } from "./html/page-data.ts";
 import type { ModuleFiles } from "./replay-command.ts";
@@ -70,9 +70,7 @@ export const getTraceTimeline = (trace: Trace): TraceTimeline => presentTrace(tr
 const presentTrace = memoizeByObject((trace: Trace) => {
   const timeline = buildTraceTimeline(trace);
   const events = listEvents(trace, timeline);
-  const eventNumbers = new Map(
-    events.flatMap(({ steps, number }) => steps.map((index) => [index, number] as const)),
-  );
+  const eventNumbers = mapStepsToEvents(events);
   const { cycle } = trace.claim;
   const cycleHeading =
     cycle && `in the cycle of ${nameSteps(cycle)}, ${describeCycle(events, timeline)}`;

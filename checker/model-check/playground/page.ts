@@ -2,14 +2,9 @@
 
 import { h } from "preact";
 
-import { createReplayModel } from "#checker/core/confirm.ts";
-import { readVariant } from "#checker/core/exhaustive/traces/concrete-steps.ts";
-import { findViolations } from "#checker/core/judge/invariants.ts";
-import { findInvariant } from "#checker/core/properties/properties.ts";
-import { ensureVariantModuleLoaded } from "#checker/model-check/modules/loading/load.ts";
+import { findInvolvedMembers } from "#checker/model-check/check/report/counterexample-table.ts";
 import { findCompiledModule } from "#checker/model-check/modules/loading/registry.ts";
 import type { Trace } from "#traces/format/documents.ts";
-import { replayTraceSteps } from "#traces/format/replay.ts";
 import {
   buildPageHeaderData,
   type ReportPageOptions,
@@ -18,7 +13,6 @@ import {
 import { RecordedTraceView } from "#traces/render/trace-viewer.tsx";
 import { renderInteractivePage } from "#traces/render/html/page.tsx";
 import { listModuleHashes, type ModuleFiles } from "#traces/render/replay-command.ts";
-import type { JudgedViolation } from "#traces/render/violation.ts";
 import { toSharedPath } from "#traces/util/shared-path.ts";
 
 /**
@@ -65,16 +59,4 @@ function findModuleFiles(trace: Trace): ModuleFiles {
     return module?.script ? [[hash, toSharedPath(module.file)] as const] : [];
   });
   return Object.fromEntries(entries);
-}
-
-/** A trace does not record the members that its violation involves, so the judge names them again. */
-export function findInvolvedMembers(trace: Trace): JudgedViolation {
-  const { claim } = trace;
-  const invariant = findInvariant(claim.property);
-  if (invariant === null || invariant.kind === "counter") return { claim, involvedMembers: [] };
-  ensureVariantModuleLoaded(readVariant(trace));
-  const { system, machine } = createReplayModel(trace, invariant);
-  const replayed = replayTraceSteps(trace, machine);
-  const [found] = replayed.ok ? findViolations(system, replayed.path, [invariant]) : [];
-  return { claim, involvedMembers: found?.involvedMembers ?? [] };
 }

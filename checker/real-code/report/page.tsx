@@ -1,4 +1,9 @@
-/** Renders the page of a search: its failures in the viewer, or else only what it has covered. */
+/**
+ * Renders the HTML report of a search, or of a single saved run.
+ *
+ * The page embeds each failing run itself, and builds its timeline in the browser (viewer.tsx). A run is
+ * much smaller than its timeline, which has every member's state after every step.
+ */
 
 import { basename } from "node:path";
 
@@ -9,10 +14,11 @@ import { Prose } from "#traces/render/html/page-helpers.tsx";
 import { renderDocument, renderInteractivePage } from "#traces/render/html/page.tsx";
 import { endSentence, formatCountWithNoun } from "#traces/util/format.ts";
 import { quorateVersion } from "#traces/util/version.ts";
-import type { ReportedFailure, TestReport } from "./schema.ts";
+import type { TestReport } from "./schema.ts";
 import { listSummarySections } from "./summary/summary.ts";
 import { recheckRun } from "./timeline/involved-members.ts";
-import { Definitions, TestViewer, type ShownFailure } from "./viewer.tsx";
+import { mayHideCandidates } from "./timeline/steps.ts";
+import { Definitions, TestViewer, type ShownFailure, type TestPageData } from "./viewer.tsx";
 import {
   describeFailure,
   describeSearch,
@@ -31,10 +37,10 @@ export function renderTestPage(report: TestReport, runs: readonly SavedRun[]): P
   };
 
   if (runs.length > 0) {
-    const failures = runs.map((run, i) => presentFailure(run, report.failures[i]!, report));
-    const data = { failures, coverage };
-    const body = <TestViewer data={data} opensAt={0} />;
-    return renderInteractivePage({ title, body, bundle: "test-viewer.js", data });
+    const failures = runs.map((run, i) =>
+      toShownFailure(run, report.failures[i]!, describeOrigin(report)),
+    );
+    return renderViewer(title, { failures, coverage });
   }
   return renderDocument(
     title,
@@ -47,20 +53,32 @@ export function renderTestPage(report: TestReport, runs: readonly SavedRun[]): P
   );
 }
 
+/** @param file - The path of the run's JSON file, if that is in the same folder as the page. */
+export function renderRunPage(run: SavedRun, file?: string): Promise<string> {
+  const verdict = run.replays.reproduced > 0 ? "violated" : "unknown";
+  const failure = toShownFailure(run, { file, verdict }, `Shown by quorate ${quorateVersion}.`);
+  return renderViewer(failure.header.title, { failures: [failure], coverage: {} });
+}
+
+function renderViewer(title: string, data: TestPageData): Promise<string> {
+  const body = <TestViewer data={data} opensAt={0} />;
+  return renderInteractivePage({ title, body, bundle: "test-viewer.js", data });
+}
+
 const describeOrigin = ({ seed }: TestReport): string => `Seed ${seed}, quorate ${quorateVersion}.`;
 
-function presentFailure(
+function toShownFailure(
   run: SavedRun,
-  { file, verdict }: ReportedFailure,
-  report: TestReport,
+  { file, verdict }: { readonly file?: string | undefined; readonly verdict: string },
+  origin: string,
 ): ShownFailure {
   const { property, setup, steps, hello, errorOutput = [] } = run;
   const network = hello.network ?? "any";
   const facts = compact([
-    setup.note && endSentence(`Options: ${setup.note}`),
+    setup.note && endSentence(`Adapter options: ${setup.note}`),
     `Network: ${network}.`,
-    `Length: ${formatCountWithNoun(steps.length, "step")}${run.recovery ? ", and a recovery" : ""}.`,
-    describeOrigin(report),
+    `Length: ${formatCountWithNoun(steps.length, "step")}${run.recovery ? ", followed by the liveness check" : ""}.`,
+    origin,
   ]);
   return {
     run: {
@@ -80,15 +98,10 @@ function presentFailure(
     setup: {
       Options: compact([setup.note]),
       Network: [network],
-      Roles: hasCandidate(run)
-        ? []
-        : ['no answer has "candidate", so a candidate looks like a follower'],
+      Roles: mayHideCandidates(run)
+        ? ['No response has the field "candidate", so a candidate looks like a follower.']
+        : [],
     },
     errorOutput,
   };
 }
-
-const hasCandidate = ({ steps, recovery }: SavedRun): boolean =>
-  [...steps, ...(recovery?.steps ?? [])].some(({ outcomes }) =>
-    outcomes.some(({ state }) => state?.candidate),
-  );

@@ -1,93 +1,137 @@
-/** Chooses what the table of a run shows of its members, and adds what a stuck cluster keeps sending. */
+/**
+ * Formats a failing run of real code as a table of numbered events. For example:
+ *
+ *     Events
+ *        9  A client writes v1 to n2. n2 appends index 5, commits index 5 and acknowledges v1.
+ *             n2: log t1 t2 t2 t3 t3, last index 5; commit index 5; applied [v1]
+ *       10  A client reads from n1. n1 serves a read with the result [].
+ *           VIOLATION: n1 serves a read with the result [], which lacks v1. This contradicts
+ *           event 9, where n2 acknowledges v1.
+ *
+ * The layout is the same as for a counterexample of the model (traces/render/table).
+ */
 
 import { compact, range, uniqBy } from "es-toolkit";
 
-import type { PartialMemberState } from "#traces/format/election-events.ts";
 import {
-  createLogFacet,
-  createMembershipFacet,
-  createRoleFacet,
-} from "#traces/render/table/facets.ts";
-import { computeMaxCellWidth, type Facet } from "#traces/render/table/layout.ts";
-import { formatTimelineTable } from "#traces/render/table/timeline-table.ts";
-import { getStatesAfter, type GroupedTimeline } from "#traces/render/timeline.ts";
-import { formatList } from "#traces/util/format.ts";
-import { buildRunTimeline, listLastMessages } from "./timeline/from-run.ts";
-import type { ShownRun } from "./timeline/steps.ts";
+  createHeading,
+  createRemark,
+  createStateRows,
+  layOutTable,
+  type StateField,
+  type TableRow,
+} from "#traces/render/table/layout.ts";
+import {
+  commitField,
+  logField,
+  membershipField,
+  roleField,
+  voteField,
+} from "#traces/render/table/state-fields.ts";
+import { listTimelineRows } from "#traces/render/table/timeline-table.ts";
+import {
+  createViolationRemark,
+  describeContradiction,
+} from "#traces/render/table/violation-remark.ts";
+import {
+  getStatesAfter,
+  type ExplainedViolation,
+  type GroupedTimeline,
+  type MemberStatesByName,
+} from "#traces/render/timeline.ts";
+import { formatWrittenValues } from "#traces/render/values.ts";
+import { listLastMessages } from "./timeline/diagnose.ts";
+import { explainRun } from "./timeline/explain.ts";
+import { buildRunTimeline } from "./timeline/from-run.ts";
+import { recheckRun } from "./timeline/involved-members.ts";
+import { nameRunMembers } from "./timeline/names.ts";
+import { mayHideCandidates, type ShownRun } from "./timeline/steps.ts";
 
 const maxLastMessages = 8;
+
+export function formatRunTable(run: ShownRun): string[] {
+  const timeline = buildRunTimeline(run);
+  const violation = explainRun(run, timeline, recheckRun(run));
+  const citedSteps = violation.involvedMembers.flatMap(({ step }) => step?.index ?? []);
+  const finalStates = getStatesAfter(timeline, timeline.steps.length - 1);
+
+  const rows = [
+    ...createStateRows("Initial state", timeline.initial),
+    ...listStandbyRows(run),
+    createHeading("Events"),
+    ...listTimelineRows(timeline, citedSteps),
+    ...listViolationRows(violation, timeline),
+    ...createStateRows("Final state", finalStates),
+    ...listNoteRows(finalStates),
+    ...listLastMessageRows(run),
+  ];
+  return layOutTable(rows, selectRunFields(run, timeline));
+}
+
+/** Returns the number of the event that includes the step with this ID, or undefined if the run lacks that step. */
+export const findEventNumber = (run: ShownRun, stepId: number): number | undefined =>
+  buildRunTimeline(run).eventNumbers!.get(run.steps.findIndex(({ id }) => id === stepId));
+
+function listViolationRows(violation: ExplainedViolation, timeline: GroupedTimeline): TableRow[] {
+  const { step, causes, conclusion, involvedMembers } = violation;
+  if (causes === undefined)
+    return [createViolationRemark(describeContradiction(violation, step, timeline.eventNumbers!))];
+
+  // A cluster that is stuck contradicts no earlier event, so we diagnose its final state instead.
+  return [
+    createViolationRemark(conclusion!.text),
+    ...involvedMembers.map(({ member, text }) => createRemark(`- ${member} ${text}.`)),
+  ];
+}
 
 const propertiesOfVotes = ["ElectionSafety", "VoteOncePerTerm"];
 const propertiesWithoutLogs = [...propertiesOfVotes, "TermMonotonic", "ElectionRounds"];
 
-/** Returns the lines of the table and its legend. */
-export function formatRunTable(run: ShownRun): string[] {
-  const timeline = buildRunTimeline(run);
-  const remarks = [...listNotes(timeline), ...remarkOnLastMessages(run)];
-  return formatTimelineTable(
-    timeline,
-    selectRunFacets(run, timeline),
-    remarks,
-    describeSpares(run),
-  );
-}
+/** Selects the fields that the adapter reports, and that can matter for the violated property. */
+function selectRunFields(run: ShownRun, { initial, steps }: GroupedTimeline): StateField[] {
+  const states = [initial, ...steps.map(({ after }) => after)].flatMap((all) => [...all.values()]);
+  const memberships = compact([...new Set(states)].map(({ reported }) => reported!.membership));
 
-/** Returns the number of the row that tells the step with this ID, or undefined if the run has not taken it. */
-export const findEventNumber = (run: ShownRun, stepId: number): number | undefined =>
-  buildRunTimeline(run).eventNumbers!.get(run.steps.findIndex(({ id }) => id === stepId));
-
-function selectRunFacets(
-  { property }: ShownRun,
-  { members, initial, steps }: GroupedTimeline,
-): Facet[] {
-  const names = members.map(({ name }) => name);
-  const states = [
-    ...new Set([initial, ...steps.map(({ after }) => after)].flatMap((all) => [...all.values()])),
-  ];
-  const withLogs = states.filter(({ log }) => log);
-  const memberships = compact(states.map(({ reported }) => reported!.membership));
-
-  const showsVotes = propertiesOfVotes.includes(property) && states.some(({ vote }) => vote);
-  const showsLogs = !propertiesWithoutLogs.includes(property);
+  const isAboutLogs = !propertiesWithoutLogs.includes(run.property);
   return compact([
-    adaptLegend(createRoleFacet(states, showsVotes), states),
-    showsLogs && withLogs.length > 0 && createLogFacet(withLogs, computeMaxCellWidth(names.length)),
-    showsLogs && states.some(({ reported }) => reported!.writes.length > 0) && writesFacet,
-    uniqBy(memberships, (each) => JSON.stringify(each)).length > 1 &&
-      createMembershipFacet(states, names),
+    mayHideCandidates(run) ? leaderOnlyRoleField : roleField,
+    propertiesOfVotes.includes(run.property) && states.some(({ vote }) => vote) && voteField,
+    isAboutLogs && states.some(({ log }) => log) && logField,
+    isAboutLogs && states.some(({ commit }) => commit !== undefined) && commitField,
+    isAboutLogs && states.some(({ reported }) => reported!.writes.length > 0) && appliedField,
+    uniqBy(memberships, (each) => JSON.stringify(each)).length > 1 && membershipField,
   ]);
 }
 
-/** An adapter need not report candidates. */
-function adaptLegend(facet: Facet, states: readonly PartialMemberState[]): Facet {
-  if (states.some(({ role }) => role === "candidate")) return facet;
-  return {
-    ...facet,
-    legend: facet.legend.replace("Follower, Candidate, Leader", "Leader, or F for any other"),
-  };
-}
-
-const writesFacet: Facet = {
-  format: ({ reported }) => `[${reported!.writes.join(" ")}]`,
-  legend: "[1 2] lists the applied writes.",
-  mayLoseBeginning: true,
+const leaderOnlyRoleField: StateField = {
+  format: (state) => roleField.format(state).replace("follower", "non-leader"),
 };
 
-const listNotes = (timeline: GroupedTimeline): string[] =>
-  [...getStatesAfter(timeline, timeline.steps.length - 1)].flatMap(([name, { reported }]) =>
-    reported!.note === undefined ? [] : `note of member ${name}: ${reported!.note}`,
-  );
+const appliedField: StateField = {
+  format: ({ reported }) => `applied [${formatWrittenValues(reported!.writes)}]`,
+};
 
-function remarkOnLastMessages(run: ShownRun): string[] {
+function listStandbyRows({ setup }: ShownRun): TableRow[] {
+  const standby = range(setup.voters + 1, setup.members + 1);
+  if (standby.length === 0) return [];
+  const verb = standby.length === 1 ? "has" : "have";
+  return [createRemark(`${nameRunMembers(standby)} ${verb} not been added to the cluster yet.`)];
+}
+
+function listNoteRows(states: MemberStatesByName): TableRow[] {
+  return [...states].flatMap(([name, { reported }]) =>
+    reported!.note === undefined
+      ? []
+      : createRemark(`Adapter's note on ${name}: ${reported!.note}`),
+  );
+}
+
+function listLastMessageRows(run: ShownRun): TableRow[] {
   const all = listLastMessages(run);
   if (all.length === 0) return [];
   const shown = all.length > maxLastMessages ? [...all.slice(0, maxLastMessages), "…"] : all;
-  return ["In the last election timeout:", ...shown.map((text) => `- ${text}`)];
-}
-
-function describeSpares({ setup }: ShownRun): string[] {
-  const spares = range(setup.voters + 1, setup.members + 1).map(String);
-  return spares.length === 0
-    ? []
-    : [`At the start, the voters do not include ${formatList(spares, "or")}.`];
+  return [
+    createHeading("Messages during the last election timeout"),
+    ...shown.map((text) => createRemark(text)),
+  ];
 }

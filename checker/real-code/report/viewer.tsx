@@ -1,5 +1,6 @@
 /** Shows the failures of a search in the viewer, one at a time. This runs in the browser. */
 
+import { isEmptyObject } from "es-toolkit";
 import type { ComponentChild } from "preact";
 import { useMemo, useState } from "preact/hooks";
 
@@ -9,8 +10,9 @@ import { KeyHelp } from "#traces/render/html/key-help.tsx";
 import { escapeInvisibleCharacters, type PageHeaderData } from "#traces/render/html/page-data.ts";
 import { CommandBlock, Prose } from "#traces/render/html/page-helpers.tsx";
 import { usePlayback } from "#traces/render/html/playback.ts";
+import { listLastMessages } from "./timeline/diagnose.ts";
 import { explainRun } from "./timeline/explain.ts";
-import { buildRunTimeline, listLastMessages } from "./timeline/from-run.ts";
+import { buildRunTimeline } from "./timeline/from-run.ts";
 import type { ShownRun } from "./timeline/steps.ts";
 
 type LabeledTexts = Readonly<Record<string, readonly string[]>>;
@@ -23,7 +25,7 @@ export interface TestPageData {
 }
 
 export interface ShownFailure {
-  readonly run: ShownRun & { readonly reason: string };
+  readonly run: ShownRun;
   readonly involvedMembers: readonly InvolvedMember[];
   readonly header: PageHeaderData;
   /** The command that repeats it, if its run was saved. */
@@ -95,8 +97,7 @@ function FailureView({ failure, coverage, chooser }: FailureProps) {
         command !== undefined && [<h3>Replay</h3>, <CommandBlock command={command} />],
         <h3>Run</h3>,
         <Definitions texts={setup} />,
-        <h3>Search</h3>,
-        <Definitions texts={coverage} />,
+        !isEmptyObject(coverage) && [<h3>Search</h3>, <Definitions texts={coverage} />],
       ]}
     />
   );

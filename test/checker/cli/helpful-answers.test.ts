@@ -8,13 +8,13 @@ import { check } from "#checker/api.ts";
 import { formatCheckOutput } from "#checker/cli/output/check-output.ts";
 import { chooseHint } from "#checker/cli/output/hints.ts";
 import { checkOnThisThread } from "#checker/library/check-variant.ts";
+import { formatCounterexampleTable } from "#checker/model-check/check/report/counterexample-table.ts";
 import { buildRow, livelock, mine } from "#test/checker/model-check/check/report/rows.ts";
 import { checkPart, edit } from "#test/checker/model-check/modules/designs.support.ts";
 import { writeFile } from "#test/checker/model-check/modules/modules.support.ts";
 import { resolveVariant } from "#checker/model-check/options/setup.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
 import { slowTest } from "#test/support/suite.ts";
-import { formatCounterexample } from "#traces/render/counterexample.ts";
 
 const paperRaft = join(repositoryRoot, "checker/examples/paper-raft.mjs");
 
@@ -23,7 +23,7 @@ const writeStep = (body: string, fields = 'extends: "etcd-3.6"') =>
     export const variant = { ${fields}, step(node, input, rules, base) { ${body} } };`);
 
 const listDifferenceRows = (lines: readonly string[]) =>
-  lines.filter((line) => /^ +\* /.test(line)).map((line) => line.replace(/^ +\* +/, ""));
+  lines.filter((line) => /^ +\* /.test(line)).map((line) => line.replace(/^[^:]*: /, ""));
 
 describe("the table of a counterexample", () => {
   slowTest("marks only the steps of a port that believe or claim more than the base", async () => {
@@ -34,10 +34,10 @@ describe("the table of a counterexample", () => {
     );
     const { culprit } = await checkPart(trustsOwnLog, { row: "random-faults", quick: true });
 
-    const rows = listDifferenceRows(formatCounterexample(culprit!.trace!));
-    expect(rows.at(-1)).toMatch(/^commit: \d/);
+    const rows = listDifferenceRows(formatCounterexampleTable(culprit!.trace!));
+    expect(rows.at(-1)).toMatch(/^commit is \d/);
     expect(rows.join()).not.toMatch(/MsgApp to|recentActive|next/);
-    expect(formatCounterexample(culprit!.trace!, true).join()).toContain("recentActive");
+    expect(formatCounterexampleTable(culprit!.trace!, true).join()).toContain("recentActive");
   });
 
   slowTest("leaves a module's own state to --verbose if it changes in every step", async () => {
@@ -51,10 +51,12 @@ describe("the table of a counterexample", () => {
       property: "VoteOncePerTerm",
     });
 
-    expect(listDifferenceRows(formatCounterexample(culprit!.trace!))).toEqual([
-      expect.stringMatching(/^vote: /),
+    expect(listDifferenceRows(formatCounterexampleTable(culprit!.trace!))).toEqual([
+      expect.stringMatching(/^vote is /),
     ]);
-    expect(formatCounterexample(culprit!.trace!, true).join()).toContain("own state becomes");
+    expect(formatCounterexampleTable(culprit!.trace!, true).join()).toContain(
+      "custom state becomes",
+    );
   });
 
   const refused = {

@@ -33,8 +33,8 @@ test("a leader without a committed entry is explained as in the model, with the 
   run.take("timeout", 2, { term: 2, vote: 1, sends: ["Granted 1"] });
   elect(run);
   expect(explain({ ...run.finish(), property: "LeaderCompleteness" })).toStrictEqual([
-    "step 1: 2 commits entry 1 of term 1 @1",
-    "step 6: 1 leads term 2 without that entry by 1,3 @1",
+    "step 1: n2 commits entry 1 of term 1 @1",
+    "step 6: n1 leads term 2 without entry 1 of term 1 by n1,n3 @1",
   ]);
 });
 
@@ -42,7 +42,7 @@ test("a commit without a majority marks its entry", () => {
   const run = new ScriptedRun();
   run.take("propose", 2, { log: [1], commit: 1 });
   expect(explain({ ...run.finish(), property: "CommittedOnMajority" })).toStrictEqual([
-    "step 1: 2 commits entry 1 of term 1 @1",
+    "step 1: n2 commits entry 1 of term 1 @1",
     "step 1: it has gone wrong.",
   ]);
 });
@@ -55,8 +55,8 @@ test("a vote that a stalled disk forgets is not taken for the violation", () => 
   run.take("timeout", 2, { vote: 1 });
   run.take("timeout", 2, { vote: 3 });
   expect(explain({ ...run.finish(), property: "VoteOncePerTerm" })).toStrictEqual([
-    "step 4: 2 votes for 1 in term 1",
-    "step 5: 2 votes for 3 in term 1",
+    "step 4: n2 votes for n1 in term 1",
+    "step 5: n2 votes for n3 in term 1",
   ]);
 });
 
@@ -69,28 +69,28 @@ test.for([
   run.take("propose", 1, { applied: [4, 5], acked: [5] });
   run.take("propose", 2, { applied: [4, 6] });
   expect(explain({ ...run.finish(), property })).toStrictEqual([
-    `step 2: 1 ${verb} write 5`,
+    `step 2: n1 ${verb} v5`,
     "step 3: it has gone wrong.",
   ]);
 });
 
 test("an entry that is not passed on is marked at both ends", () => {
   expect(explain(scriptFullWindow())).toStrictEqual([
-    "end: 1 has entry 9 @9",
-    "end: 1 has committed entry 1 @1",
-    "end: 2 still lacks entry 9 from the leader, member 1 @9",
-    "end: 3 still does not know that the leader, member 1, has committed entry 1 @1",
+    "end: n1 is the leader, and has index 9 @9",
+    "end: n1 is the leader, and has committed index 1 @1",
+    "end: n2 still lacks the leader's entry at index 9 @9",
+    "end: n3 still does not know that index 1 is committed @1",
+    "end: it has gone wrong.",
   ]);
 });
 
 test.for([
-  ["ElectionSafety", "step 4: 2 leads term 1", "step 7: 3 leads term 1"],
-  ["TermMonotonic", "step 1: 2 is in term 1", "step 2: 2 falls back to term 0"],
+  ["ElectionSafety", "step 4: n2 leads term 1", "step 7: n3 leads term 1"],
+  ["TermMonotonic", "step 1: n2 is in term 1", "step 2: n2 falls back to term 0"],
   [
     "LinearizableReads",
-    "step 9: 2 acknowledges write 1",
-    "step 10: 1 gets a client's read",
-    "step 10: a read at member 1 saw 0 writes, but a client had seen 1 before it began.",
+    "step 9: n2 acknowledges v1",
+    "step 10: n1 serves a read with the result [], which lacks v1",
   ],
   ["NoPanic", "step 10: the adapter exited with code 2: panic: cannot cut 3 entries."],
   [

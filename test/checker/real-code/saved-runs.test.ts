@@ -66,7 +66,7 @@ slowTest("the table of a long run folds what repeats", async (context) => {
   const path = editRun(context, { steps: [...refusedWrites, ...rest] });
 
   const { code, out } = await replay(path, ["reads"]);
-  expect(out).toMatch(/^FAIL {2}LinearizableReads[^]*clients write 1000 to 5999 at 1/);
+  expect(out).toMatch(/^FAIL {2}LinearizableReads[^]*Clients write v1000 to v5999 to n1/);
   expect(out.split("\n").length).toBeLessThan(200);
   expect(code).toBe(1);
 });

@@ -14,18 +14,19 @@ type Changes = Partial<SavedState> &
   };
 
 export class ScriptedRun {
-  readonly #states: SavedState[] = [1, 2, 3].map(() => ({
-    leader: false,
-    applied: [],
-    term: 1,
-    log: [],
-    commit: 0,
-  }));
-  readonly #start = this.#states.map((state, i) => ({ member: i + 1, state }));
+  readonly #states: SavedState[];
+  readonly #start: Outcome[];
   readonly #steps: SavedStep[] = [];
   #faultsEnd: number | undefined;
 
-  constructor(private readonly network: "any" | "stream" = "any") {}
+  constructor(
+    private readonly network: "any" | "stream" = "any",
+    private readonly members = 3,
+  ) {
+    const initial = { leader: false, applied: [], term: 1, log: [], commit: 0 };
+    this.#states = Array.from({ length: members }, () => initial);
+    this.#start = this.#states.map((state, i) => ({ member: i + 1, state }));
+  }
 
   /** Returns the step's ID. */
   take(
@@ -77,7 +78,7 @@ export class ScriptedRun {
       isShrunk: true,
       skip: [],
       hello: { electionTicks: 10, ops: [], network: this.network },
-      setup: { members: 3, voters: 3, seed: 0 },
+      setup: { members: this.members, voters: this.members, seed: 0 },
       start: this.#start,
       steps: this.#steps.slice(0, end),
       ...(end !== undefined && { recovery }),
@@ -121,4 +122,34 @@ export function scriptFullWindow(): SavedRun {
     );
   }
   return run.finish();
+}
+
+/** Five members, of which n3 campaigns forever with a stale log, and the others never do. */
+export function scriptLeaderless(): SavedRun {
+  const run = new ScriptedRun("any", 5);
+  const voters = [1, 2, 3, 4, 5];
+  elect(run);
+  const append = run.take("propose", 1, {
+    log: [2],
+    sends: ["AppendRequest 2", "AppendRequest 3"],
+  });
+  run.deliver(append, 2, {
+    term: 2,
+    log: [2],
+    voters,
+    note: "unsynchronized_replication_progress",
+  });
+  run.take("restart", 1, { leader: false, voters });
+
+  run.stopFaults();
+  for (let term = 3; term < 103; term += 1) {
+    const request = run.take("tick", 3, {
+      term,
+      voters,
+      candidate: true,
+      sends: ["VoteRequest 2"],
+    });
+    run.deliver(run.deliver(request, 2, { term, sends: ["VoteReply 3"] }), 3);
+  }
+  return run.finish([5]);
 }

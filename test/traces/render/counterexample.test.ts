@@ -6,6 +6,7 @@ import { expect, test } from "vitest";
 import { runReplayCommand } from "#checker/cli/commands/replay.ts";
 import { readTraceFile } from "#checker/cli/commands/trace-input.ts";
 import { verifyTrace } from "#checker/library/replay/verify.ts";
+import { formatCounterexampleTable } from "#checker/model-check/check/report/counterexample-table.ts";
 import { slowTest } from "#test/support/suite.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { formatCounterexample, withEvents } from "#traces/render/counterexample.ts";
@@ -15,6 +16,7 @@ import { summarizeStepRanges } from "#traces/render/summarize.ts";
 import { formatLog, formatValue } from "#traces/render/values.ts";
 import { getTraceTimeline } from "#traces/render/trace-page.ts";
 import { incidentTrace } from "#test/checker/model-check/playground/traces.ts";
+import { findViolation } from "./counterexamples.ts";
 import { findCounterexample } from "./traces.ts";
 
 const path = "traces/examples/livelock.trace.json";
@@ -22,42 +24,57 @@ const livelock = readTraceFile(path);
 
 test("a livelock is told up to the end of its cycle, with the terms of the incident", () => {
   expect(formatCounterexample(livelock).join("\n")).toMatchInlineSnapshot(`
-    "   # time/s                                                  mn-0   mn-1   sn-2
-       0    0.0  start                                           F 151  F 152  L 151
-       1    0.3  mn-1's reply deposes sn-2, which mistakes mn-1  .      .      F 152
-                   for the leader
-       2    0.3  mn-1 campaigns; mn-0 and sn-2 ignore it         .      C 153  .
-                   (lease)
-       3    1.8  mn-0 campaigns, and is elected by sn-2          L 152  .      .
-       4    1.8  mn-1's reply deposes mn-0, which mistakes mn-1  F 153  .      .
-                   for the leader
-       5    1.8  mn-1 campaigns; mn-0 and sn-2 ignore it         .      C 154  .
-                   (lease)
-       6    3.3  sn-2 campaigns, and is elected by mn-0          .      .      L 153
-       7    3.3  mn-1's reply deposes sn-2, which mistakes mn-1  .      .      F 154
-                   for the leader
-       8    3.3  mn-1 campaigns; mn-0 and sn-2 ignore it         .      C 155  .
-                   (lease)
-       9    4.8  mn-0 campaigns, and is elected by sn-2          L 154  .      .
-      10    4.8  mn-1's reply deposes mn-0, which mistakes mn-1  F 155  .      .
-                   for the leader
-      11    4.8  mn-1 campaigns; mn-0 and sn-2 ignore it         .      C 156  .
-                   (lease)
-      12    6.3  sn-2 campaigns, and is elected by mn-0          .      .      L 155
-    ----         the cycle begins
-      13    6.3  mn-1's reply deposes sn-2, which mistakes mn-1  .      .      F 156
-                   for the leader
-      14    6.3  mn-1 campaigns; mn-0 and sn-2 ignore it         .      C 157  .
-                   (lease)
-      15    7.8  mn-0 campaigns, and is elected by sn-2          L 156  .      .
-      16    7.8  mn-1's reply deposes mn-0, which mistakes mn-1  F 157  .      .
-                   for the leader
-      17    7.8  mn-1 campaigns; mn-0 and sn-2 ignore it         .      C 158  .
-                   (lease)
-      18    9.3  sn-2 campaigns, and is elected by mn-0          .      .      L 157
-    ----         events 13 to 18 repeat forever, every 3.0 s, 2 terms higher
-      Cells show role (Follower, Candidate, Leader) and term. A dot means no change.
-      (lease) means that a member believes that it still has a leader."
+    "Initial state
+          mn-0: follower, term 151
+          mn-1: follower, term 152
+          sn-2: leader, term 151
+
+    Events
+       1  0.3 s  sn-2 receives mn-1's reply of term 152, steps down, and mistakes
+                 mn-1 for the leader.
+                   sn-2: follower, term 152
+       2  0.3 s  mn-1 campaigns; mn-0 and sn-2 ignore it (leader lease not expired).
+                   mn-1: candidate, term 153
+       3  1.8 s  mn-0 campaigns, and is elected by sn-2.
+                   mn-0: leader, term 152
+       4  1.8 s  mn-0 receives mn-1's reply of term 153, steps down, and mistakes
+                 mn-1 for the leader.
+                   mn-0: follower, term 153
+       5  1.8 s  mn-1 campaigns; mn-0 and sn-2 ignore it (leader lease not expired).
+                   mn-1: candidate, term 154
+       6  3.3 s  sn-2 campaigns, and is elected by mn-0.
+                   sn-2: leader, term 153
+       7  3.3 s  sn-2 receives mn-1's reply of term 154, steps down, and mistakes
+                 mn-1 for the leader.
+                   sn-2: follower, term 154
+       8  3.3 s  mn-1 campaigns; mn-0 and sn-2 ignore it (leader lease not expired).
+                   mn-1: candidate, term 155
+       9  4.8 s  mn-0 campaigns, and is elected by sn-2.
+                   mn-0: leader, term 154
+      10  4.8 s  mn-0 receives mn-1's reply of term 155, steps down, and mistakes
+                 mn-1 for the leader.
+                   mn-0: follower, term 155
+      11  4.8 s  mn-1 campaigns; mn-0 and sn-2 ignore it (leader lease not expired).
+                   mn-1: candidate, term 156
+      12  6.3 s  sn-2 campaigns, and is elected by mn-0.
+                   sn-2: leader, term 155
+    ----         The cycle begins here.
+      13  6.3 s  sn-2 receives mn-1's reply of term 156, steps down, and mistakes
+                 mn-1 for the leader.
+                   sn-2: follower, term 156
+      14  6.3 s  mn-1 campaigns; mn-0 and sn-2 ignore it (leader lease not expired).
+                   mn-1: candidate, term 157
+      15  7.8 s  mn-0 campaigns, and is elected by sn-2.
+                   mn-0: leader, term 156
+      16  7.8 s  mn-0 receives mn-1's reply of term 157, steps down, and mistakes
+                 mn-1 for the leader.
+                   mn-0: follower, term 157
+      17  7.8 s  mn-1 campaigns; mn-0 and sn-2 ignore it (leader lease not expired).
+                   mn-1: candidate, term 158
+      18  9.3 s  sn-2 campaigns, and is elected by mn-0.
+                   sn-2: leader, term 157
+                 VIOLATION: events 13 to 18 repeat forever. Each repetition takes
+                 3.0 s and adds 2 terms."
   `);
 });
 
@@ -131,14 +148,28 @@ slowTest("a cycle has whole campaigns", async () => {
   const repeated = withEvents(trace).events.filter(({ repeats }) => repeats);
   expect(repeated.map(({ text }) => text).join()).toContain("mn-1 campaigns");
   expect(repeated.map(({ kind }) => kind)).not.toContain("voteRefused");
-  expect(formatCounterexample(trace).join()).toMatch(/repeats? forever.*1 term higher/);
+  expect(formatCounterexample(trace).join()).toMatch(/repeats? forever.*adds[ ,]+1[ ,]+term/);
 });
 
-test("the legend says what a cell holds", () => {
+test("the table shows votes only if the property is about them", () => {
   const claim = { ...livelock.claim, property: "ElectionSafety" };
-  expect(formatCounterexample(livelock).join()).toMatch(/Cells show role.* and term/);
-  expect(formatCounterexample({ ...livelock, claim }).join()).toMatch(/role.*, term and vote/);
+  expect(formatCounterexample(livelock).join()).not.toContain("voted for");
+  expect(formatCounterexample({ ...livelock, claim }).join()).toContain("voted for sn-2");
 });
+
+slowTest(
+  "a violation is marked at its event, and refers to the event that it contradicts",
+  async () => {
+    const trace = await findViolation("mutant:minority-quorum bootstrap", "ElectionSafety");
+    const elections = withEvents(trace).events.filter(({ kind }) => kind === "elected");
+    const [first, second] = elections.slice(-2);
+    const table = formatCounterexampleTable(trace).join(" ").replaceAll(/\s+/g, " ");
+    expect(table).toContain(
+      `VIOLATION: ${second!.member} leads term ${second!.term}. ` +
+        `This contradicts event ${first!.number}, where ${first!.member} leads term ${second!.term}.`,
+    );
+  },
+);
 
 test("replay prints the table", () => {
   const lines: string[] = [];
@@ -147,7 +178,7 @@ test("replay prints the table", () => {
 });
 
 test.for([
-  [{ differences: [{ field: "timeout", value: "5", base: "7" }] }, "timeout: 5 (base: 7)", "5 7"],
+  [{ differences: [{ field: "timeout", value: "5", base: "7" }] }, "timeout is 5 (base: 7)", "5 7"],
   [{}, "timeout differs from the base", "differs ?"],
 ] as const)("the table and the page show the difference %j", async ([values, expected, cells]) => {
   const step = { ...livelock.steps[0]!, differs: ["timeout"], ...values };
@@ -170,8 +201,8 @@ test.for([
   const position = livelock.claim.cycle!.firstStep;
   const step = { ...livelock.steps[position]!, differs: ["votes", "timeout"], differences };
   const trace = { ...livelock, steps: livelock.steps.with(position, step) };
-  const table = formatCounterexample(trace).join("\n");
-  expect([table.includes("votes: "), table.includes("timeout: 5")]).toEqual([isShown, true]);
+  const table = formatCounterexample(trace).join(" ").replaceAll(/\s+/g, " ");
+  expect([table.includes("votes is "), table.includes("timeout is 5")]).toEqual([isShown, true]);
 });
 
 test("a row says so if a member grants a vote that its state does not record", () => {
@@ -228,13 +259,13 @@ test.for([
     { own: { debt: 1 }, undrawn: [1, 2, 3].map((debt) => ({ timeout: 4 + debt, own: { debt } })) },
     "{debt 1 to 3} (not yet drawn)",
   ],
-] as const)("a differing step shows the own state %j in full", ([fields, expected]) => {
+] as const)("a differing step shows the custom state %j in full", ([fields, expected]) => {
   const trace = structuredClone(livelock);
   const [step] = trace.steps;
   Object.assign(trace.initial.members[step!.member]!, fields);
   Object.assign(step!, { differs: ["timeout"] });
   const table = formatCounterexample(trace).join(" ").replaceAll(/\s+/g, " ");
-  expect(table).toContain(`own state was ${expected}`);
+  expect(table).toContain(`custom state was ${expected}`);
 });
 
 test("a module's values cannot control the terminal", () => {
@@ -265,6 +296,5 @@ test("the page of a matching trace quotes each line of the log with its number a
 test("a log that is too long to list shows its last entry and its commit index", () => {
   const claim = { kind: "counterexample", property: "Own", step: 1 } as const;
   const table = formatCounterexample({ ...incidentTrace, claim }).join("\n");
-  expect(table).toMatch(/151@2603551 +\d+@2602517 +151@2603551\n +commit 2603551 +commit 2602517/);
-  expect(table).not.toContain("x1034");
+  expect(table).toMatch(/mn-1: [^:]*last index 2602517;\s+commit index 2602517/);
 });

@@ -81,7 +81,7 @@ test("a message has its own term, even if its receiver campaigns in the same ste
     state = step(state, actions.find(({ kind }) => kind === "deliver") ?? actions.at(-1)!);
   }
   expect(buildTraceTimeline(recordTrace(state)).steps.at(-1)!.description).toBe(
-    "mn-1's reply of term 152 deposes sn-2, which campaigns in term 153.",
+    "sn-2 receives mn-1's reply of term 152, steps down, and campaigns in term 153.",
   );
 });
 

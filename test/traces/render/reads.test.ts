@@ -9,14 +9,14 @@ test("a step names the read that it serves, even if its ack is for another", () 
   const waitFor = (...waiting: string[]) => ({ up: true, serverReads: { count: 1, waiting } });
   const labels = new Map(Object.entries({ "2.1": "A", "1.1": "B" }));
   expect(describeReadStep(step, waitFor("1.1"), waitFor(), labels)).toStrictEqual({
-    input: "gets b's ack for read A",
+    input: "receives b's ack for read A",
     effects: ["serves read B"],
   });
 });
 
 test.for([
-  ["1.1", true, "gets b's ack for read A"],
-  ["2", true, "gets b's ack for the pending reads"],
+  ["1.1", true, "receives b's ack for read A"],
+  ["2", true, "receives b's ack for the pending reads"],
   ["2", false, undefined],
   ["sees-leader", true, undefined],
 ] as const)("an ack with the context %s, if reads exist: %s, is %s", ([context, hasRead, text]) => {

@@ -1,52 +1,44 @@
 /**
- * Builds the rows of a counterexample's table. Besides its events, it has remarks, like the last three here:
+ * Builds the rows of a counterexample's table. Besides the events, there are remarks on what a module
+ * did differently from its base variant, and on messages that never arrived:
  *
- *     5  b votes for a
- *          on MsgVote {term 1}; lead was none
- *     *  own state becomes {hasTimer false}
- *        never delivered: MsgPreVote (a to c), MsgVoteResp (2 links)
+ *     5  b votes for a.
+ *     *  Differs from the base variant: vote is a (base: none)
+ *        Context: on MsgVote {term 1}; lead was none
+ *        Never delivered: MsgPreVote (a to c), MsgVoteResp (2 links)
  */
 
 import { chunk, countBy, groupBy, sortBy, uniq } from "es-toolkit";
 
 import type { TraceStep } from "#traces/format/documents.ts";
-import {
-  describeStepCircumstances,
-  describeDeparturesFromBase,
-} from "#traces/render/differing-steps.ts";
+import { describeStepContext, describeDeparturesFromBase } from "#traces/render/differing-steps.ts";
 import { receivedMessageOf } from "#traces/render/messages.ts";
 import type { MemberStatesByName } from "#traces/render/timeline.ts";
 import type { TraceTimelineStep } from "#traces/render/trace-timeline.ts";
 import { formatList } from "#traces/util/format.ts";
-import { createRemark, type TableRow } from "#traces/render/table/layout.ts";
+import { createRemark, createStateRows, type TableRow } from "#traces/render/table/layout.ts";
 import type { TableEvent } from "./table-events.ts";
 
-/** The label of a row that says how the step above it differs from the base. */
-export const differenceLabel = "*";
-
-/** Returns the row of the initial states, and a remark for each member that lacks a link. */
-export function listStartRows(initial: MemberStatesByName): TableRow[] {
-  const rows: TableRow[] = [
-    { kind: "states", label: "0", timeMs: 0, text: "start", after: initial },
-  ];
-  for (const [name, { isolated, broken = [] }] of initial) {
-    const peers = isolated ? "any member" : broken.map(({ to }) => to).join(", ");
-    if (peers !== "") rows.push(createRemark(`${name} cannot reach ${peers}`));
-  }
-  return rows;
+/** Returns the initial states, and a remark for each member with a broken link. */
+export function listInitialRows(initial: MemberStatesByName): TableRow[] {
+  const remarks = [...initial].flatMap(([name, { isolated, broken = [] }]) => {
+    const peers = isolated ? "any member" : formatList(broken.map(({ to }) => to));
+    return peers === "" ? [] : createRemark(`${name} cannot reach ${peers}.`);
+  });
+  return [...createStateRows("Initial state", initial), ...remarks];
 }
 
-/** An event with its position in the story of a trace, counted from 1. */
+/** An event with its position in the table, counted from 1. */
 export interface NumberedEvent extends TableEvent {
   readonly number: number;
   /** Whether it belongs to the cycle of a lasso. */
   readonly repeats: boolean;
 }
 
-/** Returns a row for each event, followed by its differences from the base unless those were told before. */
+/** Returns a row for each event, followed by its differences from the base unless an earlier row has the same. */
 export function listEventRows(events: readonly NumberedEvent[]): TableRow[] {
   const rows: TableRow[] = [];
-  const told = new Set<string>();
+  const listed = new Set<string>();
   for (const event of events) {
     const { first, text } = event;
     rows.push(createEventRow(event));
@@ -54,12 +46,12 @@ export function listEventRows(events: readonly NumberedEvent[]): TableRow[] {
 
     const differences = describeDeparturesFromBase(first.traceStep).join("; ");
     const key = `${text} ${differences}`;
-    if (told.has(key)) continue;
-    told.add(key);
+    if (listed.has(key)) continue;
+    listed.add(key);
 
-    const circumstances = describeStepCircumstances(first);
-    if (circumstances !== "") rows.push(createRemark(`  ${circumstances}`));
-    rows.push(createRemark(differences, differenceLabel));
+    rows.push(createRemark(`Differs from the base variant: ${differences}`, "*"));
+    const context = describeStepContext(first);
+    if (context !== "") rows.push(createRemark(`Context: ${context}`));
   }
   return rows;
 }
@@ -68,12 +60,12 @@ const createEventRow = ({ number, first, last, text }: NumberedEvent): TableRow 
   kind: "event",
   label: String(number),
   timeMs: first.traceStep.timeMs,
-  text,
+  text: `${text}.`,
   before: first.before,
   after: last.after,
 });
 
-/** Returns one remark for the losses without a row, as in "lost messages: 4 from a to b (after event 3)". */
+/** Returns one remark for the losses without a row, as in "Lost messages: 4 from a to b (after event 3)". */
 export function summarizeLosses(
   steps: readonly TraceTimelineStep[],
   events: readonly NumberedEvent[],
@@ -89,7 +81,7 @@ export function summarizeLosses(
     const when = previous === undefined ? "from the start" : `after event ${previous.number}`;
     return `${lost.length} from ${sender} to ${receivers} (${when})`;
   });
-  return [createRemark(`lost messages: ${parts.join("; ")}`)];
+  return [createRemark(`Lost messages: ${parts.join("; ")}`)];
 }
 
 const maxTypesPerRemark = 4;
@@ -109,6 +101,6 @@ export function listUndelivered(steps: readonly TraceStep[]): TableRow[] {
     return links.length > 1 ? `${type} (${links.length} links)` : `${type} (${links[0]})`;
   });
   return chunk(parts, maxTypesPerRemark).map((some) =>
-    createRemark(`never delivered: ${some.join(", ")}`),
+    createRemark(`Never delivered: ${some.join(", ")}`),
   );
 }

@@ -1,9 +1,10 @@
 /**
- * Selects the steps that a counterexample's table tells, and joins them into its events.
+ * Selects the steps that appear in a counterexample's table, and joins them into its events.
  *
- * Most steps are ticks and heartbeats that change nothing, and are left out. A table event is one of the
- * other steps, or several of one campaign. "a campaigns; b and c reject it" is one table event, made of
- * three steps. The smaller things that happen within one step are timeline events (timeline.ts).
+ * Most steps are ticks and heartbeats that change nothing, so we omit them. A table event is either one
+ * of the remaining steps, or several steps of one election. For example, "a campaigns; b and c reject it"
+ * is one table event that consists of three steps. Do not confuse it with a TimelineEvent (timeline.ts),
+ * which is one of the smaller things that happen within a step.
  */
 
 import { difference, isEqual, isNumber, partition } from "es-toolkit";
@@ -11,10 +12,11 @@ import { difference, isEqual, isNumber, partition } from "es-toolkit";
 import type { PartialMemberState } from "#traces/format/election-events.ts";
 import { narrate } from "#traces/render/narration.ts";
 import { groupByCampaign, isNotable } from "#traces/render/summarize.ts";
+import type { StateField } from "#traces/render/table/layout.ts";
+import { logField } from "#traces/render/table/state-fields.ts";
 import type { TimelineEventKind } from "#traces/render/timeline.ts";
 import type { TraceTimeline, TraceTimelineStep } from "#traces/render/trace-timeline.ts";
 import { classifyEvent, type EventSubject } from "./event-kinds.ts";
-import { listFacets, type Facets } from "./select-facets.ts";
 
 export interface TableEvent extends EventSubject {
   readonly first: TraceTimelineStep;
@@ -24,20 +26,25 @@ export interface TableEvent extends EventSubject {
   readonly text: string;
   /** Whether it is listed only because it differs from the base. */
   readonly isRoutine: boolean;
-  readonly changesCells: boolean;
+  /** Whether it changes a part of a member's state that the table shows. */
+  readonly changesShownState: boolean;
 }
 
-export function listTableEvents(timeline: TraceTimeline, facets: Facets): TableEvent[] {
+export function listTableEvents(
+  timeline: TraceTimeline,
+  fields: readonly StateField[],
+): TableEvent[] {
   const decisive = findDecisiveSteps(timeline);
-  const needsRow = (step: TraceTimelineStep) => decisive.has(step.index) || earnsRow(step, facets);
+  const needsRow = (step: TraceTimelineStep) =>
+    decisive.has(step.index) || deservesRow(step, fields);
   const keepsLogEvents = ({ index, traceStep }: TraceTimelineStep) =>
-    facets.log !== null || traceStep.differs !== undefined || decisive.has(index);
+    fields.includes(logField) || traceStep.differs !== undefined || decisive.has(index);
 
-  const toldSteps = timeline.steps
+  const shownSteps = timeline.steps
     .map((step) => (keepsLogEvents(step) ? step : omitEvents(step, logKinds)))
     .filter((step) => needsRow(step) || step.traceStep.differs);
 
-  const groups = splitAtCycle(groupByCampaign(toldSteps, timeline), timeline);
+  const groups = splitAtCycle(groupByCampaign(shownSteps, timeline), timeline);
 
   return groups.map((group) => ({
     first: group[0]!,
@@ -46,13 +53,15 @@ export function listTableEvents(timeline: TraceTimeline, facets: Facets): TableE
     text: narrate(group, { isBrief: true }),
     ...classifyEvent(group),
     isRoutine: !group.some(needsRow),
-    changesCells: group.some((step) => changesCell(step, facets)),
+    changesShownState: group.some((step) => changesShownState(step, fields)),
   }));
 }
 
 /**
- * Returns the indexes of the steps that change a member in the cycle of a change. Any of them may be the one
- * that undoes all progress, and it need not show in a cell: a rejection may only reset a leader's next index.
+ * If a modified variant livelocks, returns the indexes of the steps in the cycle that change a member.
+ *
+ * Any of them may be the step that undoes all progress, even if it changes nothing that the table shows.
+ * For example, a rejection may only reset a leader's next index.
  */
 function findDecisiveSteps({ steps, cycleStart }: TraceTimeline): Set<number> {
   const departsFromBase = steps.some(({ traceStep }) => traceStep.differs);
@@ -65,11 +74,11 @@ function findDecisiveSteps({ steps, cycleStart }: TraceTimeline): Set<number> {
 const routineFields = ["electionElapsed", "heartbeatElapsed", "timeout", "timeoutOpen", "inbox"];
 
 function changesMember(step: TraceTimelineStep): boolean {
-  const fields = Object.keys(step.traceStep.changes.members[step.member] ?? {});
-  return difference(fields, routineFields).some((field) => field !== "own" || !countsTick(step));
+  const changed = Object.keys(step.traceStep.changes.members[step.member] ?? {});
+  return difference(changed, routineFields).some((field) => field !== "own" || !countsTick(step));
 }
 
-/** Tests whether a step is a tick that only counts up or down in a module's own state, as a timer does. */
+/** Tests whether a step is a tick that only counts up or down in a module's custom state, as a timer does. */
 function countsTick({ member, before, after, traceStep }: TraceTimelineStep): boolean {
   const old = before.get(member)!.own ?? traceStep.declaredOwn;
   // A state lacks `own` if that has its declared value again, as after a reset.
@@ -81,10 +90,10 @@ function countsTick({ member, before, after, traceStep }: TraceTimelineStep): bo
   });
 }
 
-/** These are told only in a table that shows logs, or in a step that is decisive or differs from the base. */
+/** These are described only in a table that shows logs, or in a step that is decisive or differs from the base. */
 const logKinds: readonly TimelineEventKind[] = ["appended", "committed", "rejectedMessage"];
 
-/** These are told if their step has a row, but do not earn it one. */
+/** These are described if their step has a row anyway, but are no reason to give it one. */
 const minorKinds: readonly TimelineEventKind[] = [
   "follows",
   "answeredOldLeader",
@@ -99,12 +108,15 @@ const omitEvents = (
   events: step.events.filter(({ kind }) => !kinds.includes(kind)),
 });
 
-const earnsRow = (step: TraceTimelineStep, facets: Facets): boolean =>
-  changesCell(step, facets) || isNotable(omitEvents(step, minorKinds));
+const deservesRow = (step: TraceTimelineStep, fields: readonly StateField[]): boolean =>
+  changesShownState(step, fields) || isNotable(omitEvents(step, minorKinds));
 
-function changesCell({ member, before, after }: TraceTimelineStep, facets: Facets): boolean {
+function changesShownState(
+  { member, before, after }: TraceTimelineStep,
+  fields: readonly StateField[],
+): boolean {
   const [old, current] = [before.get(member)!, after.get(member)!];
-  return listFacets(facets).some(({ format }) => format(old) !== format(current));
+  return fields.some(({ format }) => format(old) !== format(current));
 }
 
 /** A campaign that spans the start of a cycle is two events, because only its second part repeats there. */

@@ -1,44 +1,78 @@
 /**
- * Fits the rows of a counterexample's table into 80 columns. A line has three parts:
+ * Lays out the table of a failure in 80 columns. For example:
  *
- *     margin       text                               cells
- *        # time/s                                     mn-0   mn-1
- *        3    0.3  mn-1 campaigns; mn-0 rejects it    F 153  C 153
- *                    (stale log)                      1 1|   .
+ *     Initial state
+ *           n1, n2, n3: follower, term 1
  *
- * The cells are as wide as they need to be, and the text gets the rest.
+ *     Events
+ *        1  n1 starts an election and wins term 2 with n2's vote.
+ *             n1: leader, term 2
+ *             n2: follower, term 2
+ *
+ * With a column for each member, five members would leave no room for words. Most events change
+ * only one member, so we print the changes on indented lines below the event instead.
  */
-
-import { sum, zip } from "es-toolkit";
 
 import type { PartialMemberState } from "#traces/format/election-events.ts";
 import type { MemberStatesByName } from "#traces/render/timeline.ts";
 import { wrapText } from "#traces/util/format.ts";
 
-/** A part of a member's state that takes a line or two of its cell. */
-export interface Facet {
+/** One part of a member's state that a table can show, such as its role or its log. */
+export interface StateField {
   readonly format: (state: PartialMemberState) => string;
-  readonly legend: string;
-  /** Whether a text that is too wide is cut at the front, since its end matters more. */
-  readonly mayLoseBeginning?: true;
+  /** A sentence for the end of the table, if the field's text uses a notation. */
+  readonly footnote?: string | undefined;
 }
 
-export type TableRow = {
-  /** What the column "#" shows: the number of an event, or a mark. */
+export type TableRow =
+  | { readonly kind: "heading"; readonly text: string }
+  /** The complete state of every member. */
+  | { readonly kind: "states"; readonly states: MemberStatesByName }
+  | { readonly kind: "remark"; readonly label: string; readonly text: string }
+  | EventRow;
+
+interface EventRow {
+  readonly kind: "event";
+  /** The event's number, or "" if it has none. */
   readonly label: string;
+  readonly timeMs: number | null;
   readonly text: string;
-} & (
-  | { readonly kind: "remark" }
-  /** The states at the start or the end. */
-  | { readonly kind: "states"; readonly timeMs: number | null; readonly after: MemberStatesByName }
-  | {
-      readonly kind: "event";
-      readonly timeMs: number | null;
-      /** The cells show only what has changed since these states. */
-      readonly before: MemberStatesByName;
-      readonly after: MemberStatesByName;
-    }
-);
+  /** Further information, which goes on its own line in parentheses. */
+  readonly detail?: string | undefined;
+  /** The row lists the fields that differ between `before` and `after`. */
+  readonly before: MemberStatesByName;
+  readonly after: MemberStatesByName;
+}
+
+const pageWidth = 80;
+const labelWidth = 4;
+const gap = "  ";
+const noBreakSpace = "\u00a0";
+
+/** Returns the lines of a table, followed by the footnotes of its fields. */
+export function layOutTable(rows: readonly TableRow[], fields: readonly StateField[]): string[] {
+  const timeWidth = Math.max(0, ...rows.map((row) => formatTime(row).length));
+
+  const lines = rows.flatMap((row, i) => {
+    if (row.kind === "heading") return i === 0 ? [row.text] : ["", row.text];
+    if (row.kind === "states")
+      return formatStates(undefined, row.states, fields, " ".repeat(labelWidth) + gap);
+
+    const time = timeWidth === 0 ? "" : formatTime(row).padStart(timeWidth) + gap;
+    const margin = row.label.padStart(labelWidth) + gap + time;
+    const indent = " ".repeat(margin.length);
+    const text = wrapProse(row.text, margin, row.text.startsWith("- ") ? indent + gap : indent);
+    return row.kind === "event"
+      ? [...text, ...formatEventDetails(row, fields, indent + gap)]
+      : text;
+  });
+
+  const footnotes = fields.flatMap(({ footnote }) => footnote ?? []);
+  if (footnotes.length === 0) return lines;
+  return [...lines, "", ...wrapText(footnotes.join(" "), "", "")];
+}
+
+export const createHeading = (text: string): TableRow => ({ kind: "heading", text });
 
 export const createRemark = (text: string, label = ""): TableRow => ({
   kind: "remark",
@@ -46,146 +80,66 @@ export const createRemark = (text: string, label = ""): TableRow => ({
   text,
 });
 
-interface TableShape {
-  /** The members, one for each column of cells. */
-  readonly names: readonly string[];
-  readonly facets: readonly Facet[];
-  readonly hasTimes: boolean;
-  /** Whether a text stays in its column and keeps its end, however many lines that takes. */
-  readonly keepsTextWhole?: true;
+export const createStateRows = (heading: string, states: MemberStatesByName): TableRow[] => [
+  createHeading(heading),
+  { kind: "states", states },
+];
+
+/** Wraps a text, but keeps each number on the same line as its label, as in "term 3". */
+function wrapProse(text: string, firstPrefix: string, continuationPrefix: string): string[] {
+  const joined = text.replaceAll(/\b(term|index|entry|event) (?=\d)/g, `$1${noBreakSpace}`);
+  const lines = wrapText(joined, firstPrefix, continuationPrefix);
+  return lines.map((line) => line.replaceAll(noBreakSpace, " "));
 }
 
-/** The lines of a cell. */
-type Cell = readonly string[];
-
-interface Widths {
-  readonly margin: number;
-  readonly text: number;
-  readonly cells: readonly number[];
+function formatTime(row: TableRow): string {
+  return row.kind === "event" && row.timeMs !== null ? `${(row.timeMs / 1000).toFixed(1)} s` : "";
 }
 
-const pageWidth = 80;
-const labelWidth = 4;
-const gap = "  ";
-const minTextWidth = 24;
-const minCellWidth = 5;
-const maxTextLines = 3;
-
-/** Returns the width of a cell that leaves the text its minimum. */
-export function computeMaxCellWidth(memberCount: number): number {
-  const room = pageWidth - labelWidth - gap.length - minTextWidth;
-  return Math.max(minCellWidth, Math.floor(room / memberCount) - gap.length);
-}
-
-export function layOutTable(rows: readonly TableRow[], shape: TableShape): string[] {
-  const { names, hasTimes } = shape;
-  // Long names, such as those of hosts, are numbered and then listed below the table.
-  const isNumbered = names.some(({ length }) => length > computeMaxCellWidth(names.length));
-  const titles = isNumbered ? names.map((_, i) => `#${i + 1}`) : names;
-  const marginTitle = formatMargin("#", "time/s", hasTimes);
-
-  const cellsByRow = rows.map((row) => names.map((name) => formatCell(row, name, shape)));
-  const widths = measureWidths(marginTitle, titles, cellsByRow);
-
-  const lines = [formatLine(marginTitle, "", titles, widths)];
-  for (const [row, cells] of zip(rows, cellsByRow)) {
-    const margin = formatMargin(row.label, formatTime(row), hasTimes);
-    const textLines = shape.keepsTextWhole
-      ? wrapWholeText(row, widths)
-      : wrapRowText(row.text, hasText(cells), widths);
-    lines.push(...layOutRow(margin, textLines, cells, widths));
-  }
-  if (isNumbered) lines.push(...names.map((name, i) => `  ${titles[i]} is ${name}.`));
-  return lines;
-}
-
-export const layOutLegend = (sentences: readonly string[]): string[] =>
-  sentences.flatMap((line) => wrapText(line, "  ", "    "));
-
-const formatMargin = (label: string, time: string, hasTimes: boolean): string =>
-  label.padStart(labelWidth) + (hasTimes ? time.padStart(" time/s".length) : "");
-
-const formatTime = (row: TableRow): string =>
-  row.kind === "remark" || row.timeMs === null ? "" : (row.timeMs / 1000).toFixed(1);
-
-/** Returns a line for each facet that the row changes. */
-function formatCell(row: TableRow, name: string, { names, facets }: TableShape): Cell {
-  if (row.kind === "remark") return [];
-  const before = row.kind === "event" ? row.before.get(name) : undefined;
-  const after = row.after.get(name)!;
-  const maxWidth = computeMaxCellWidth(names.length);
-  return facets
-    .filter(({ format }) => before === undefined || format(before) !== format(after))
-    .flatMap(({ format, mayLoseBeginning }) =>
-      mayLoseBeginning ? cutBeginning(format(after), maxWidth) : format(after).split("\n"),
-    );
-}
-
-export function cutBeginning(text: string, maxWidth: number): string {
-  if (text.length <= maxWidth) return text;
-  const end = text.slice(-(maxWidth - "…".length));
-  // The cut may fall within a word such as "151" or "(3x40)", whose remainder would be misread.
-  return `…${end.replace(/^\w*[) ]/, "")}`;
-}
-
-function measureWidths(
-  marginTitle: string,
-  titles: readonly string[],
-  cellsByRow: readonly (readonly Cell[])[],
-): Widths {
-  const cells = titles.map((title, column) => {
-    const texts = [title, ...cellsByRow.flatMap((row) => row[column]!)];
-    return Math.max(...texts.map(({ length }) => length));
-  });
-  const margin = marginTitle.length;
-  const gaps = gap.length * (1 + cells.length);
-  return { margin, text: Math.max("start".length, pageWidth - margin - gaps - sum(cells)), cells };
-}
-
-const hasText = (cells: readonly Cell[]): boolean => cells.some((cell) => cell.length > 0);
-
-function layOutRow(
-  margin: string,
-  textLines: readonly string[],
-  cells: readonly Cell[],
-  widths: Widths,
+function formatEventDetails(
+  { detail, before, after }: EventRow,
+  fields: readonly StateField[],
+  indent: string,
 ): string[] {
-  const shownCells = hasText(cells) ? cells.map((cell) => (cell.length > 0 ? cell : ["."])) : [];
+  const detailLines = detail === undefined ? [] : wrapText(`(${detail})`, indent, indent + gap);
+  return [...detailLines, ...formatStates(before, after, fields, indent)];
+}
 
-  // The cells begin below the last line of text that reaches into their columns.
-  const cellsStart = textLines.findLastIndex(({ length }) => length > widths.text) + 1;
-  const height = Math.max(textLines.length, ...shownCells.map(({ length }) => cellsStart + length));
+/**
+ * Lists the fields that have changed since `before`, or all fields if that is undefined.
+ * Members with the same text share a line, as in "n2, n3: follower, term 2".
+ */
+function formatStates(
+  before: MemberStatesByName | undefined,
+  after: MemberStatesByName,
+  fields: readonly StateField[],
+  indent: string,
+): string[] {
+  const changes = [...after].map(([name, state]) => {
+    const old = before?.get(name);
+    const changed = fields.filter(({ format }) => !old || format(old) !== format(state));
+    return { name, texts: changed.map(({ format }) => format(state)) };
+  });
 
-  return Array.from({ length: height }, (_, i) => {
-    const cellLines = shownCells.map((cell) => cell[i - cellsStart] ?? "");
-    return formatLine(i === 0 ? margin : "", textLines[i] ?? "", cellLines, widths);
+  const groups = Map.groupBy(
+    changes.filter(({ texts }) => texts.length > 0),
+    ({ texts }) => texts.join("\n"),
+  );
+  return [...groups.values()].flatMap((group) => {
+    const names = group.map(({ name }) => name).join(", ");
+    const [first, ...others] = group[0]!.texts;
+    return wrapBetweenFields([`${names}: ${first}`, ...others], indent);
   });
 }
 
-function wrapWholeText({ kind, text }: TableRow, widths: Widths): readonly string[] {
-  const width = kind === "remark" ? pageWidth - widths.margin - gap.length : widths.text;
-  return wrapText(text, "", "  ", width);
-}
-
-/** Wraps a text beside the cells if it fits there, and otherwise across the table, with an ellipsis. */
-function wrapRowText(text: string, hasCells: boolean, widths: Widths): readonly string[] {
-  const beside = wrapText(text, "", "  ", widths.text);
-  const fits = beside.length <= maxTextLines && beside.every(({ length }) => length <= widths.text);
-  if (hasCells && fits) return beside;
-
-  const across = wrapText(text, "", "  ", pageWidth - widths.margin - gap.length);
-  if (across.length <= maxTextLines) return across;
-  const lastLine = across[maxTextLines - 1]!.replace(/\S+$/, "…");
-  return [...across.slice(0, maxTextLines - 1), lastLine];
-}
-
-function formatLine(
-  margin: string,
-  text: string,
-  cells: readonly string[],
-  widths: Widths,
-): string {
-  const paddedCells = cells.map((cell, i) => cell.padEnd(widths.cells[i]!));
-  const parts = [margin.padStart(widths.margin), text.padEnd(widths.text), ...paddedCells];
-  return parts.join(gap).trimEnd();
+/** Joins texts with semicolons. A line breaks within a text only if that is longer than a whole line. */
+function wrapBetweenFields(texts: readonly string[], indent: string): string[] {
+  const lines: string[] = [];
+  for (const [i, field] of texts.entries()) {
+    const text = i < texts.length - 1 ? `${field};` : field;
+    const fits = i > 0 && `${lines.at(-1)} ${text}`.length <= pageWidth;
+    if (fits) lines.push(`${lines.pop()} ${text}`);
+    else lines.push(...wrapText(text, i === 0 ? indent : indent + gap, indent + gap));
+  }
+  return lines;
 }

@@ -1,4 +1,9 @@
-/** Formats the numbered events of a timeline as a table, between its first and its last states. */
+/**
+ * Lists the events of a timeline as the rows of a table.
+ *
+ * A run that could not be shrunk has hundreds of events, which would bury the verdict in a terminal.
+ * We then keep the beginning, the end, and the latest elections in between.
+ */
 
 import { takeRight } from "es-toolkit";
 
@@ -9,84 +14,64 @@ import {
   type StepRangeSummary,
 } from "#traces/render/timeline.ts";
 import { formatCountWithNoun } from "#traces/util/format.ts";
-import { createRemark, layOutLegend, layOutTable, type Facet, type TableRow } from "./layout.ts";
+import { createRemark, type TableRow } from "./layout.ts";
 
-/** A run that could not be shrunk has hundreds of events. */
 const maxRowsAtEachEnd = 30;
 const maxElectionsInBetween = 5;
 
 /**
- * @param remarks - Rows without cells, which follow the last states.
- * @param notes - Sentences that follow the legend.
+ * Each row shows what has changed since the previous row, so the changes of omitted events are not lost.
+ *
+ * @param requiredSteps - The indexes of steps whose events must not be omitted.
  */
-export function formatTimelineTable(
+export function listTimelineRows(
   timeline: GroupedTimeline,
-  facets: readonly Facet[],
-  remarks: readonly string[],
-  notes: readonly string[],
-): string[] {
-  const createStatesRow = (text: string, step: number): TableRow => ({
-    kind: "states",
-    label: "",
-    text,
-    timeMs: null,
-    after: getStatesAfter(timeline, step),
-  });
-  const rows = [
-    createStatesRow("start", -1),
-    ...listRangeRows(timeline),
-    createStatesRow("end", timeline.steps.length - 1),
-    ...remarks.map((text) => createRemark(text)),
-  ];
-
-  const names = timeline.members.map(({ name }) => name);
-  return [
-    ...layOutTable(rows, { names, facets, hasTimes: false, keepsTextWhole: true }),
-    ...layOutLegend([...facets.map(({ legend }) => legend), ...notes]),
-  ];
-}
-
-/** Each event shows what has changed since the row before it, also in the ranges that get no row. */
-function listRangeRows(timeline: GroupedTimeline): TableRow[] {
+  requiredSteps: readonly number[],
+): TableRow[] {
   const { ranges, markers = [], eventNumbers } = timeline;
-  const omitted = selectOmittedEvents(timeline);
+  const omitted = selectOmittedEvents(timeline, requiredSteps);
+
   const rows: TableRow[] = [];
   let before = timeline.initial;
-  let gap = 0;
-  function endGap(): void {
-    if (gap > 0)
-      rows.push(
-        createRemark(`(${formatCountWithNoun(gap, "event")} left out, which the page has)`),
-      );
-    gap = 0;
-  }
-
+  let omittedCount = 0;
   for (const range of ranges) {
-    const { kind, firstStep, lastStep, description: text } = range;
-    for (const marker of markers.filter(({ step }) => step === firstStep)) {
-      endGap();
-      rows.push(createRemark(marker.text));
-    }
-    if (omitted.has(range)) gap += 1;
-    if (omitted.has(range) || kind === "routine") continue;
+    const { kind, firstStep, lastStep, description: text, detail } = range;
+    const markersHere = markers.filter(({ step }) => step === firstStep);
+    const isShown = kind === "event" && !omitted.has(range);
 
-    endGap();
+    if (omittedCount > 0 && (isShown || markersHere.length > 0)) {
+      const count = formatCountWithNoun(omittedCount, "event");
+      rows.push(createRemark(`(${count} omitted here. The HTML report has them all.)`));
+      omittedCount = 0;
+    }
+    rows.push(...markersHere.map((marker) => createRemark(marker.text, "----")));
+    if (omitted.has(range)) omittedCount += 1;
+    if (!isShown) continue;
+
     const after = getStatesAfter(timeline, lastStep);
     const label = String(eventNumbers?.get(firstStep) ?? "");
-    rows.push({ kind: "event", label, text, timeMs: null, before, after });
+    rows.push({ kind: "event", label, text, detail, timeMs: null, before, after });
     before = after;
   }
   return rows;
 }
 
-/** Selects the middle of a long table, apart from its latest elections. */
-function selectOmittedEvents({ ranges, steps }: GroupedTimeline): ReadonlySet<StepRangeSummary> {
+function selectOmittedEvents(
+  { ranges, steps }: GroupedTimeline,
+  requiredSteps: readonly number[],
+): ReadonlySet<StepRangeSummary> {
   const middle = ranges
     .filter(({ kind }) => kind === "event")
     .slice(maxRowsAtEachEnd, -maxRowsAtEachEnd);
   const elections = middle.filter(({ firstStep, lastStep }) =>
     steps.slice(firstStep, lastStep + 1).some(({ events }) => findEvent(events, "elected")),
   );
-  const omitted = new Set(middle).difference(new Set(takeRight(elections, maxElectionsInBetween)));
+  const required = middle.filter(({ firstStep, lastStep }) =>
+    requiredSteps.some((step) => firstStep <= step && step <= lastStep),
+  );
+
+  const kept = new Set([...takeRight(elections, maxElectionsInBetween), ...required]);
+  const omitted = new Set(middle).difference(kept);
+  // A remark in place of one event would save nothing.
   return omitted.size > 1 ? omitted : new Set();
 }

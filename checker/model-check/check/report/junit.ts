@@ -8,6 +8,7 @@
 
 import { compact } from "es-toolkit";
 
+import { formatCounterexampleTable } from "./counterexample-table.ts";
 import { formatResultsAsJunit, type WordedResult } from "#checker/verdict/junit.ts";
 import { isViolation } from "#checker/verdict/result.ts";
 import {
@@ -15,7 +16,6 @@ import {
   selectForEachProperty,
 } from "#checker/model-check/check/primary-failure.ts";
 import type { Result, Row } from "#checker/model-check/check/result.ts";
-import { formatCounterexample } from "#traces/render/counterexample.ts";
 import { endSentence } from "#traces/util/format.ts";
 import { describeBaseFailure } from "./headline.ts";
 import { summarizeRow } from "./json.ts";
@@ -42,7 +42,7 @@ function wordResult(result: Result, row: Row): WordedResult {
   const isCulprit = result === findPrimaryFailure(row);
   const ofBase = isCulprit ? describeBaseFailure(row, result) : "";
   const message = ofBase === "" ? finding : endSentence(finding) + ofBase;
-  const events = isCulprit && isViolation(result) ? formatCounterexample(result.trace) : [];
+  const events = isCulprit && isViolation(result) ? formatCounterexampleTable(result.trace) : [];
   const headline = `${row.question.label}, ${result.property}: ${finding}`;
   return { ...result, message, details: compact([headline, events.join("\n")]).join("\n\n") };
 }

@@ -1,106 +1,148 @@
-/** Words what a member does in one or several of its steps, as in "overwrites entries 3 to 4". */
+/**
+ * Describes what a step did to its member.
+ *
+ * quorate cannot read a library's messages, so it cannot know what "MsgApp" means. But it can compare
+ * the states that the adapter reported before and after the step. If the log went from [1, 1] to
+ * [1, 2, 2], for example, the member "overwrites index 2" and "appends index 3".
+ */
 
-import { compact, range, uniq } from "es-toolkit";
+import { compact, maxBy, range, uniq } from "es-toolkit";
 
 import type { SavedState } from "#checker/real-code/failures/saved-run.ts";
-import { formatNumberRuns } from "#traces/render/values.ts";
+import { isRestartOp } from "#checker/real-code/run/schedule.ts";
+import { formatWrittenValues } from "#traces/render/values.ts";
 import { formatCountWithNoun } from "#traces/util/format.ts";
-import { stateAfter, stateBefore, type PlacedStep } from "./steps.ts";
+import { nameIndexes, nameRunMember, nameRunMembers } from "./names.ts";
+import { listOwnOutcomes, stateAfter, stateBefore, type AnnotatedStep } from "./steps.ts";
 
-export const isElected = (before: SavedState, after: SavedState): boolean =>
-  after.leader && (!before.leader || after.term !== before.term);
-
-/**
- * Returns a verb phrase for each effect.
- *
- * @param isBrief - Leaves out what the cells of a table show at a glance, such as new entries.
- */
-export function listEffects(steps: readonly PlacedStep[], isBrief: boolean): string[] {
+/** Returns a verb phrase for each effect of one step, or of consecutive steps of one member. */
+export function listEffects(steps: readonly AnnotatedStep[]): string[] {
   const [first, last] = [steps[0]!, steps.at(-1)!];
   if (last.panics) return ["panics"];
   if (last.outcomes.length === 0) return [];
 
   const [before, after] = [stateBefore(first), stateAfter(last)];
-  const isRestart = first.op === "restart";
+  const logEffects = listLogEffects(last, before, after);
+  const shutdown = after.stopped && !before.stopped ? ["shuts down"] : [];
+  // A restart rebuilds the role, the commit index and the applied values, so their changes are no news.
+  if (isRestartOp(first.op)) return [...logEffects, ...listClientEffects(steps, []), ...shutdown];
+
+  const newlyApplied = after.applied.filter((value, i) => value !== before.applied[i]);
   return compact([
-    ...(isRestart ? [] : listElectionEffects(first.member, before, after)),
-    ...listLogEffects(before, after, isBrief),
-    !isRestart && after.commit! > before.commit! && `commits up to ${after.commit}`,
-    ...listClientEffects(
-      steps,
-      isRestart ? [] : after.applied.filter((write, i) => write !== before.applied[i]),
-    ),
-    !isRestart && describeNewVoters(before, after),
-    after.stopped && !before.stopped && "shuts down",
+    ...listElectionEffects(first.member, before, after),
+    ...logEffects,
+    after.commit! > before.commit! && `commits index ${after.commit}`,
+    ...listClientEffects(steps, newlyApplied),
+    describeMembershipChange(first.member, before, after),
+    ...shutdown,
   ]);
 }
+
+export const isElected = (before: SavedState, after: SavedState): boolean =>
+  after.leader && (!before.leader || after.term !== before.term);
 
 function listElectionEffects(member: number, before: SavedState, after: SavedState): string[] {
   const { term, vote } = after;
-  if (isElected(before, after)) return [term === undefined ? "is elected" : `wins term ${term}`];
+  if (isElected(before, after))
+    return [term === undefined ? "wins the election" : `wins the election for term ${term}`];
 
   const isNewTerm = term !== before.term;
+  const castsVote = vote && vote !== member && (isNewTerm || vote !== before.vote);
   return compact([
     before.leader && !after.leader && "steps down",
-    after.candidate && isNewTerm && `campaigns in term ${term}`,
-    vote && vote !== member && (isNewTerm || vote !== before.vote) && `votes for ${vote}`,
+    after.candidate && isNewTerm && `becomes a candidate in term ${term}`,
+    castsVote && `votes for ${nameRunMember(vote)}`,
   ]);
 }
 
-function describeNewVoters(before: SavedState, after: SavedState): string | null {
-  const [old, current] = [before, after].map(({ voters, outgoing = [] }) => {
-    const joint = outgoing.length > 0 ? ` jointly with ${outgoing.toSorted().join(", ")}` : "";
-    return voters && voters.toSorted().join(", ") + joint;
-  });
-  return old && current && old !== current ? `now has the voters ${current}` : null;
+function describeMembershipChange(
+  member: number,
+  before: SavedState,
+  after: SavedState,
+): string | null {
+  const [old, current] = [describeVoters(before), describeVoters(after)];
+  if (old === null || current === null || old === current) return null;
+
+  // A leader that has removed itself is behind many bugs, and is easy to overlook in a list of voters.
+  const isVoter = [...after.voters!, ...(after.outgoing ?? [])].includes(member);
+  if (after.leader && !isVoter) return "is no longer a voter, but is still the leader";
+  return `switches to ${current}`;
 }
 
-function listLogEffects(before: SavedState, after: SavedState, isBrief: boolean): string[] {
+function describeVoters({ voters, outgoing = [] }: SavedState): string | null {
+  if (voters === undefined) return null;
+  if (outgoing.length > 0) return "a joint configuration";
+  if (voters.length === 0) return "a configuration without voters";
+  return `the ${voters.length === 1 ? "single voter" : "voters"} ${nameRunMembers(voters)}`;
+}
+
+const firstIndex = ({ first = 1 }: SavedState): number => first;
+const nextIndex = (state: SavedState): number => firstIndex(state) + state.log!.length;
+const termAt = (state: SavedState, index: number) => state.log![index - firstIndex(state)];
+
+function listLogEffects(step: AnnotatedStep, before: SavedState, after: SavedState): string[] {
   if (before.log === undefined || after.log === undefined) return [];
-  const termAt = ({ first = 1, log }: SavedState, index: number) => log![index - first];
-  const [oldEnd, newEnd] = [before, after].map(({ first = 1, log }) => first + log!.length) as [
-    number,
-    number,
-  ];
-  const [oldFirst, newFirst] = [before.first ?? 1, after.first ?? 1];
+  if (installsSnapshot(step, before, after))
+    return [`installs a snapshot up to index ${firstIndex(after)}`];
 
-  const kept = range(Math.max(oldFirst, newFirst), oldEnd);
-  const overwritten = kept.filter(
-    (index) => index < newEnd && termAt(before, index) !== termAt(after, index),
+  const oldIndexes = range(Math.max(firstIndex(before), firstIndex(after)), nextIndex(before));
+  const overwritten = oldIndexes.filter(
+    (index) => index < nextIndex(after) && termAt(before, index) !== termAt(after, index),
   );
-  const dropped = kept.filter((index) => index >= newEnd);
-  const appended = range(Math.max(oldEnd, newFirst), newEnd);
-  // After a compaction, a log begins with the last entry of its snapshot.
-  const hasNewSnapshot =
-    newFirst > oldFirst && termAt(before, newFirst) !== termAt(after, newFirst);
-  if (hasNewSnapshot) return [`installs a snapshot at ${newFirst}`];
+  const lost = oldIndexes.filter((index) => index >= nextIndex(after));
+  const appended = range(Math.max(nextIndex(before), firstIndex(after)), nextIndex(after));
+  const compacts = firstIndex(after) > firstIndex(before) && step.op !== "compact";
   return compact([
-    overwritten.length > 0 && `overwrites ${nameNumbered("entry", "entries", overwritten)}`,
-    dropped.length > 0 && `loses ${nameNumbered("entry", "entries", dropped)}`,
-    !isBrief && appended.length > 0 && `appends ${nameNumbered("entry", "entries", appended)}`,
+    overwritten.length > 0 && `overwrites ${nameIndexes(overwritten)}`,
+    lost.length > 0 && `loses ${nameIndexes(lost)}`,
+    appended.length > 0 && `appends ${nameIndexes(appended)}`,
+    compacts && "compacts its log",
   ]);
 }
 
-function listClientEffects(steps: readonly PlacedStep[], applied: readonly number[]): string[] {
-  const outcomes = steps.flatMap((step) =>
-    step.outcomes.filter(({ member }) => member === step.member),
-  );
+/**
+ * Tests whether the member has replaced its log with another member's snapshot.
+ *
+ * A compacted log begins with the last entry of its snapshot, so the sign is a first entry that the old
+ * log lacked. But a member that appends entries and takes its own snapshot in one step shows the same
+ * sign. We therefore also require that a peer had compacted away entries that this member still needed.
+ */
+function installsSnapshot(step: AnnotatedStep, before: SavedState, after: SavedState): boolean {
+  const snapshotIndex = firstIndex(after);
+  const hasUnknownFirstEntry =
+    snapshotIndex > firstIndex(before) &&
+    termAt(before, snapshotIndex) !== termAt(after, snapshotIndex);
+  if (!hasUnknownFirstEntry || after.leader || step.op === "compact") return false;
+
+  const peers = [...(step.delivered?.states ?? step.before)].filter(([id]) => id !== step.member);
+  return peers.some(([, peer]) => {
+    if (peer.log === undefined || firstIndex(peer) === 1) return false;
+    return termAt(before, firstIndex(peer)) !== termAt(peer, firstIndex(peer));
+  });
+}
+
+function listClientEffects(steps: readonly AnnotatedStep[], applied: readonly number[]): string[] {
+  const outcomes = steps.flatMap(listOwnOutcomes);
   const acked = outcomes.flatMap((outcome) => outcome.acked ?? []);
   const refused = outcomes.flatMap((outcome) => outcome.refused ?? []);
   const unknown = outcomes.flatMap((outcome) => outcome.unknown ?? []);
-  const reads = outcomes.flatMap((outcome) => outcome.reads ?? []);
-  const onlyApplied = applied.filter((write) => !acked.includes(write));
+  const readLengths = outcomes.flatMap(({ reads = [] }) => reads.map(([, length]) => length!));
+  const onlyApplied = applied.filter((value) => !acked.includes(value));
 
   return compact([
-    onlyApplied.length > 0 && `applies ${nameNumbered("write", "writes", onlyApplied)}`,
-    acked.length > 0 && `acknowledges ${nameNumbered("write", "writes", acked)}`,
-    refused.length > 0 && `refuses ${nameNumbered("write", "writes", refused)}`,
-    unknown.length > 0 && `gives up on ${nameNumbered("request", "requests", unknown)}`,
-    ...uniq(
-      reads.map(([, length]) => `answers a read with ${formatCountWithNoun(length!, "write")}`),
+    onlyApplied.length > 0 && `applies ${formatWrittenValues(onlyApplied)}`,
+    acked.length > 0 && `acknowledges ${formatWrittenValues(acked)}`,
+    refused.length > 0 && `refuses ${formatWrittenValues(refused)}`,
+    unknown.length > 0 && `gives up on ${formatCountWithNoun(unknown.length, "client request")}`,
+    ...uniq(readLengths).map(
+      (length) => `serves a read with the result ${formatReadResult(steps.at(-1)!, length)}`,
     ),
   ]);
 }
 
-const nameNumbered = (singular: string, plural: string, numbers: readonly number[]): string =>
-  `${numbers.length === 1 ? singular : plural} ${formatNumberRuns(numbers)}`;
+/** An adapter reports only how many values a read saw. They are a prefix of what the members have applied. */
+export function formatReadResult({ after }: AnnotatedStep, length: number): string {
+  const { applied } = maxBy([...after.values()], (state) => state.applied.length)!;
+  if (length > applied.length) return `[${formatCountWithNoun(length, "value")}]`;
+  return `[${formatWrittenValues(applied.slice(0, length))}]`;
+}

@@ -1,14 +1,17 @@
 /**
- * Groups the steps of a run into numbered events, each of which is a row of the table and of the page:
+ * Groups the steps of a run into numbered events. Each event is one row of the table and of the page.
  *
- *     1  member 3 times out, and wins term 2 …     an election of six steps
- *     2  clients write 1 to 9 at 3                 nine steps that are alike
- *     3  3 sends Heartbeat
- *     4  2 gets Heartbeat from 3
- *     5  events 3 to 4 repeat 7 more times         fourteen steps
+ * A row for every step would hide the few that matter, so one event can cover many steps:
  *
- * Each step before the recovery belongs to an event, because shrinking has shown that the failure needs it.
- * A recovery is mostly ticks and heartbeats that change nothing. Those are *routine*, and are only counted.
+ *     1  n3 starts an election and wins it with n1's vote.     the six steps of an election
+ *     2  Clients write v1 to v9 to n3.                         nine similar steps
+ *     3  Time passes on n3. n3 sends Heartbeat to n2.
+ *     4  n2 receives Heartbeat from n3.
+ *     5  Events 3 to 4 repeat 7 more times.                    fourteen steps
+ *
+ * Every step before the liveness check belongs to an event, because shrinking has shown that the failure
+ * needs it. The liveness check itself is mostly ticks and heartbeats that change nothing. We call those
+ * steps routine, and only count them.
  */
 
 import { isEqual, omit, range, takeWhile } from "es-toolkit";
@@ -16,76 +19,74 @@ import { isEqual, omit, range, takeWhile } from "es-toolkit";
 import type { StepRangeSummary } from "#traces/render/timeline.ts";
 import { isElected, listEffects } from "./effects.ts";
 import {
-  describeAlikeSteps,
+  describeSimilarSteps,
   describeElection,
   describeRoutineSteps,
-  isTimer,
+  findAdapterNote,
 } from "./sentences.ts";
-import { stateAfter, stateBefore, type PlacedStep } from "./steps.ts";
+import { isTimerStep, stateAfter, stateBefore, type AnnotatedStep } from "./steps.ts";
 
-type Steps = readonly PlacedStep[];
+type Steps = readonly AnnotatedStep[];
 
 export interface RunRange extends StepRangeSummary {
   /** The number of the event. A routine range has none. */
   readonly number?: number;
-  /** Whether it only repeats the events before it. */
-  readonly isRepetition?: true;
 }
 
-/** What would be an event if nothing were repeated: an election, or one step that is not routine. */
-interface Episode {
+/** An election, or one step that is not routine. It becomes an event, unless it repeats earlier groups. */
+interface StepGroup {
   readonly steps: Steps;
   readonly isElection: boolean;
-  /** Episodes are alike if they have the same shape. */
-  readonly shape: string;
+  /** A group repeats another one if both have the same signature. */
+  readonly signature: string;
 }
 
-/** Fewer repetitions are told one by one, with the notes of their messages. */
-const minLaps = 3;
-const maxEpisodesPerLap = 12;
+/** Fewer repetitions than this are listed one by one, with the adapter's notes on their messages. */
+const minRepetitions = 3;
+const maxRepeatedGroups = 12;
 
-export function isRoutine(step: PlacedStep): boolean {
+export function isRoutine(step: AnnotatedStep): boolean {
   if (!step.isRecovery || !["tick", "suspect", "deliver"].includes(step.op)) return false;
-  // An adapter's note may count ticks.
+  // An adapter's note may include a tick counter, which would make every tick look like a change.
   const [before, after] = [stateBefore(step), stateAfter(step)].map((state) =>
     omit(state, ["note"]),
   );
-  return isEqual(before, after) && listEffects([step], true).length === 0;
+  return isEqual(before, after) && listEffects([step]).length === 0;
 }
 
 /** @param breaks - The indexes of the steps that must begin a range, in ascending order. */
 export function groupSteps(steps: Steps, breaks: readonly number[]): RunRange[] {
-  const story = new Story(steps);
+  const builder = new RangeBuilder(steps);
   for (const [i, start] of [0, ...breaks].entries()) {
     const end = breaks[i] ?? steps.length;
-    const episodes = listEpisodes(steps.slice(start, end));
-    while (episodes.length > 0) story.tellNext(episodes);
-    story.countRoutineUpTo(end);
+    const groups = listStepGroups(steps.slice(start, end));
+    while (groups.length > 0) builder.addNextGroup(groups);
+    builder.addRoutineStepsUpTo(end);
   }
-  return story.ranges;
+  return builder.ranges;
 }
 
-function listEpisodes(steps: Steps): Episode[] {
-  const episodes: Episode[] = [];
+function listStepGroups(steps: Steps): StepGroup[] {
+  const groups: StepGroup[] = [];
   for (let i = 0; i < steps.length; i += 1) {
     const election = findElection(steps, i);
     if (election === null && isRoutine(steps[i]!)) continue;
-    const own = election ?? [steps[i]!];
-    episodes.push({
-      steps: own,
+    const grouped = election ?? [steps[i]!];
+    groups.push({
+      steps: grouped,
       isElection: election !== null,
-      shape: own.map(describeShape).join("\n"),
+      signature: grouped.map(computeSignature).join("\n"),
     });
-    i += own.length - 1;
+    i += grouped.length - 1;
   }
-  return episodes;
+  return groups;
 }
 
-/** Returns the steps from a timeout to the victory, if only that election's own messages arrive in between, each once. */
+/** Returns the steps of an uneventful election that begins at `start`: only its own messages arrive, each once. */
 function findElection(steps: Steps, start: number): Steps | null {
   const timeout = steps[start]!;
-  if (!isTimer(timeout) || stateBefore(timeout).leader) return null;
-  const isVictory = (step: PlacedStep): boolean =>
+  if (!isTimerStep(timeout) || stateBefore(timeout).leader) return null;
+  const isVictory = (step: AnnotatedStep): boolean =>
     step.member === timeout.member && isElected(stateBefore(step), stateAfter(step));
   if (timeout.sent.length === 0) return isVictory(timeout) ? [timeout] : null;
 
@@ -97,13 +98,16 @@ function findElection(steps: Steps, start: number): Steps | null {
     if (!isConsequence && !isSilentTick) return null;
     if (!isVictory(step)) continue;
     const election = steps.slice(start, i + 1);
-    return hasAnswerWithoutVote(election) ? null : election;
+    return hasReplyWithoutVote(election) ? null : election;
   }
   return null;
 }
 
-/** The row of an election names all who have answered as its voters. A winner may have miscounted one that is not. */
-function hasAnswerWithoutVote(election: Steps): boolean {
+/**
+ * An election's sentence lists every member that replied as a voter. If one of them did not vote for the
+ * winner, the winner may have miscounted, and the reader must see each step.
+ */
+function hasReplyWithoutVote(election: Steps): boolean {
   const { member: winner, after } = election.at(-1)!;
   return election.some(({ member, message }) => {
     if (member !== winner || message === undefined) return false;
@@ -113,15 +117,15 @@ function hasAnswerWithoutVote(election: Steps): boolean {
   });
 }
 
-/** Leaves out what counts up from one repetition to the next: terms, indexes and the numbers of requests. */
-function describeShape(step: PlacedStep): string {
+/** Omits what counts up from one repetition to the next: terms, indexes and the numbers of requests. */
+function computeSignature(step: AnnotatedStep): string {
   const { op, member, arg, message, arrival, job } = step;
   const isAboutMember = !["tick", "propose", "read"].includes(op);
-  const effects = listEffects([step], true).map((effect) => effect.split(" ")[0]);
+  const effects = listEffects([step]).map((effect) => effect.split(" ")[0]);
   const messages = [step.lost, step.delayed].map((some) =>
     some.map(({ from, to, type }) => [from, to, type]),
   );
-  const sends = isTimer(step) && step.sent.map(({ type }) => type);
+  const sends = isTimerStep(step) && step.sent.map(({ type }) => type);
   return JSON.stringify([
     op,
     member,
@@ -136,45 +140,50 @@ function describeShape(step: PlacedStep): string {
   ]);
 }
 
-/** Finds the shortest lap with which the episodes begin often enough, and counts its repetitions. */
-function findRepetition(episodes: readonly Episode[]): { length: number; laps: number } {
-  for (const length of range(1, maxEpisodesPerLap + 1)) {
-    const alike = takeWhile(episodes, ({ shape }, i) => shape === episodes[i % length]!.shape);
-    const laps = Math.floor(alike.length / length);
-    if (laps >= minLaps) return { length, laps };
+/** Finds the shortest sequence that repeats often enough at the start of `groups`, and counts its repetitions. */
+function findRepetition(groups: readonly StepGroup[]): { length: number; repetitions: number } {
+  for (const length of range(1, maxRepeatedGroups + 1)) {
+    const matching = takeWhile(
+      groups,
+      ({ signature }, i) => signature === groups[i % length]!.signature,
+    );
+    const repetitions = Math.floor(matching.length / length);
+    if (repetitions >= minRepetitions) return { length, repetitions };
   }
-  return { length: 1, laps: 1 };
+  return { length: 1, repetitions: 1 };
 }
 
-/** The ranges so far, which cover the first steps without a gap. */
-class Story {
+/** Collects ranges in order, so that every step belongs to exactly one. */
+class RangeBuilder {
   readonly ranges: RunRange[] = [];
-  #events = 0;
+  #eventCount = 0;
 
   constructor(private readonly steps: Steps) {}
 
-  /** Takes the first episode from the list, together with its repetitions. */
-  tellNext(episodes: Episode[]): void {
-    const { length, laps } = findRepetition(episodes);
-    const all = episodes.splice(0, length * laps);
-    const steps = all.flatMap((episode) => episode.steps);
-    const isUnbroken = steps.length === steps.at(-1)!.index - steps[0]!.index + 1;
-    if (length === 1 && isUnbroken && !all[0]!.isElection) return this.#tellAlike(steps);
+  /** Removes the first group and its repetitions from the list, and adds their events. */
+  addNextGroup(groups: StepGroup[]): void {
+    const { length, repetitions } = findRepetition(groups);
+    const all = groups.splice(0, length * repetitions);
+    const steps = all.flatMap((group) => group.steps);
+    const isContiguous = steps.length === steps.at(-1)!.index - steps[0]!.index + 1;
+    if (length === 1 && isContiguous && !all[0]!.isElection) return this.#addSimilarSteps(steps);
 
-    for (const episode of all.slice(0, length)) {
-      if (episode.isElection) this.#addEvent(episode.steps, describeElection(episode.steps));
-      else this.#tellAlike(episode.steps);
+    for (const group of all.slice(0, length)) {
+      if (group.isElection)
+        this.#addEvent(group.steps, { description: describeElection(group.steps) });
+      else this.#addSimilarSteps(group.steps);
     }
-    if (laps === 1) return;
+    if (repetitions === 1) return;
     const subject =
       length === 1
-        ? `event ${this.#events} repeats`
-        : `events ${this.#events - length + 1} to ${this.#events} repeat`;
+        ? `Event ${this.#eventCount} repeats`
+        : `Events ${this.#eventCount - length + 1} to ${this.#eventCount} repeat`;
     const rest = this.steps.slice(this.#nextStep, steps.at(-1)!.index + 1);
-    this.#addEvent(rest, `${subject} ${laps - 1} more times`, { isRepetition: true });
+    const description = `${subject} ${repetitions - 1} more times.`;
+    this.#addEvent(rest, { description, isRepetition: true });
   }
 
-  countRoutineUpTo(end: number): void {
+  addRoutineStepsUpTo(end: number): void {
     const firstStep = this.#nextStep;
     if (firstStep >= end) return;
     const description = describeRoutineSteps(this.steps.slice(firstStep, end));
@@ -185,26 +194,22 @@ class Story {
     return (this.ranges.at(-1)?.lastStep ?? -1) + 1;
   }
 
-  #tellAlike(steps: Steps): void {
+  #addSimilarSteps(steps: Steps): void {
     const sendStep = steps[0]!.delivered?.sendStep ?? -1;
     const origin = this.ranges.findLast(({ firstStep }) => firstStep <= sendStep)?.number;
-    this.#addEvent(
-      steps,
-      describeAlikeSteps(steps, origin === undefined ? undefined : `event ${origin}`),
-    );
+    this.#addEvent(steps, {
+      description: describeSimilarSteps(
+        steps,
+        origin === undefined ? undefined : `event ${origin}`,
+      ),
+      detail: findAdapterNote(steps),
+    });
   }
 
-  #addEvent(steps: Steps, description: string, marks: Pick<RunRange, "isRepetition"> = {}): void {
+  #addEvent(steps: Steps, text: Pick<RunRange, "description" | "detail" | "isRepetition">): void {
     const [firstStep, lastStep] = [steps[0]!.index, steps.at(-1)!.index];
-    this.countRoutineUpTo(firstStep);
-    this.#events += 1;
-    this.ranges.push({
-      kind: "event",
-      firstStep,
-      lastStep,
-      description,
-      number: this.#events,
-      ...marks,
-    });
+    this.addRoutineStepsUpTo(firstStep);
+    this.#eventCount += 1;
+    this.ranges.push({ kind: "event", firstStep, lastStep, number: this.#eventCount, ...text });
   }
 }

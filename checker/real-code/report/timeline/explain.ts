@@ -1,127 +1,161 @@
-/** Explains the failure of a run in the panel that the page of a model's counterexample has. */
+/**
+ * Explains why a run fails, for the VIOLATION line of its table and the red box of its page.
+ *
+ * The last step of a run is seldom wrong by itself. A read that returns [] is wrong only because a
+ * write was acknowledged earlier. So we find the earlier steps that the last one contradicts:
+ *
+ *     Step 12   n2 acknowledges v1.
+ *     Step 15   n1 serves a read with the result [], which lacks v1.
+ */
 
-import { maxBy, uniqBy } from "es-toolkit";
+import { maxBy } from "es-toolkit";
 
-import type { SavedRecovery, SavedRun } from "#checker/real-code/failures/saved-run.ts";
-import { describeGap } from "#checker/real-code/run/gaps.ts";
 import type { InvolvedMember } from "#traces/format/involved-member.ts";
 import type {
   DatedInvolvedMember,
-  ExecutionTimeline,
   ExplainedViolation,
+  GroupedTimeline,
   TimelineStep,
 } from "#traces/render/timeline.ts";
+import { formatWrittenValues } from "#traces/render/values.ts";
 import { explainViolation } from "#traces/render/violation.ts";
 import { endSentence, truncate } from "#traces/util/format.ts";
-import { listRecoveryGaps } from "./from-run.ts";
-import { placeSteps, stateAfter, type PlacedStep, type ShownRun } from "./steps.ts";
+import { diagnoseFinalState, listFaultEvents } from "./diagnose.ts";
+import { formatReadResult } from "./effects.ts";
+import { nameRunMember } from "./names.ts";
+import {
+  annotateSteps,
+  listOwnOutcomes,
+  stateAfter,
+  type AnnotatedStep,
+  type ShownRun,
+} from "./steps.ts";
 
 const maxReasonLength = 200;
 
-/** @param involved - The members that an invariant of the model names, if one has failed. */
+/** @param involved - The conflicting facts, if the property is one of the model's invariants (see recheckRun). */
 export function explainRun(
-  run: ShownRun & Pick<SavedRun, "reason">,
-  timeline: ExecutionTimeline,
+  run: ShownRun,
+  timeline: GroupedTimeline,
   involved: readonly InvolvedMember[],
 ): ExplainedViolation {
   const { property, recovery, reason } = run;
-  const { steps } = timeline;
-  const claim = { property, step: steps.length };
+  const claim = { property, step: timeline.steps.length };
   const violation = explainViolation(timeline, { claim, involvedMembers: involved });
-  // Two facts contradict each other. One alone does not say what is wrong with it.
   if (involved.length > 1) return violation;
 
-  const conclusion = { step: steps.at(-1), text: endSentence(truncate(reason, maxReasonLength)) };
+  // Two facts show a conflict by themselves. With fewer, only the run's reason says what is wrong.
+  const lastStep = timeline.steps.at(-1);
+  const conclusion = { step: lastStep, text: endSentence(truncate(reason, maxReasonLength)) };
   if (involved.length === 1) return { ...violation, conclusion };
-  if (recovery === undefined) {
-    const involvedMembers = listClientFacts(run).map(({ index, text }) => {
-      const step = steps[index]!;
-      return { member: step.member, step, state: step.after.get(step.member)!, text };
-    });
-    return { ...violation, involvedMembers, conclusion };
+
+  const { steps } = annotateSteps(run);
+  if (recovery !== undefined) {
+    const facts = property === "ElectionRounds" ? [] : diagnoseFinalState(recovery);
+    return {
+      ...violation,
+      involvedMembers: facts.map(({ member, ...fact }) => placeFact(fact, member, lastStep!)),
+      markMeaning: "not replicated",
+      conclusion,
+      causes: listFaultEvents(timeline, steps),
+    };
   }
 
-  const gaps = listGapFacts(recovery, steps.at(-1)!);
-  if (gaps.length === 0) return { ...violation, conclusion };
-  return { ...violation, involvedMembers: gaps, markMeaning: "not passed on" };
-}
-
-/** Marks an entry that is not passed on at both ends, since either may be at fault. */
-function listGapFacts(recovery: SavedRecovery, ending: TimelineStep): DatedInvolvedMember[] {
-  const createFact = (id: number, index: number, text: string) => {
-    const member = String(id);
-    return { member, step: ending, state: ending.after.get(member)!, text, indexes: [index] };
-  };
-  const gaps = listRecoveryGaps(recovery);
-  const ofLeader = gaps.map(({ leader, lacks, index }) =>
-    createFact(leader, index, `${lacks === "entry" ? "has" : "has committed"} entry ${index}`),
+  const staleRead = property === "LinearizableReads" ? explainStaleRead(steps) : [];
+  const facts = staleRead.length > 0 ? staleRead : findContradictedStep(run, steps);
+  const involvedMembers = facts.map(({ step, text }) =>
+    placeFact({ text }, step.member, timeline.steps[step.index]!),
   );
-  return [
-    ...uniqBy(ofLeader, ({ text }) => text),
-    ...gaps.map((gap) => createFact(gap.member, gap.index, describeGap(gap))),
-  ];
+  return { ...violation, involvedMembers, ...(staleRead.length === 0 && { conclusion }) };
 }
 
-/** What the member of the step with this index does. */
+function placeFact(
+  fact: Pick<DatedInvolvedMember, "text" | "indexes">,
+  id: number,
+  step: TimelineStep,
+): DatedInvolvedMember {
+  const member = nameRunMember(id);
+  return { ...fact, member, step, state: step.after.get(member)! };
+}
+
+/** Something that the member of a step does, as a verb phrase. */
 interface StepFact {
-  readonly index: number;
+  readonly step: AnnotatedStep;
   readonly text: string;
 }
 
-/** Tells the earlier steps that the last one contradicts, such as the acknowledgment of a write that is lost. */
-function listClientFacts(run: ShownRun): StepFact[] {
-  const { steps } = placeSteps(run);
+/** Finds the earlier step that the last one contradicts, such as the acknowledgment of a lost write. */
+function findContradictedStep({ property }: ShownRun, steps: readonly AnnotatedStep[]): StepFact[] {
   if (steps.length === 0) return [];
   const { applied } = stateAfter(steps.at(-1)!);
-  switch (run.property) {
+  switch (property) {
     case "StateMachineSafety":
-      return findWrite(steps, "applies", (step) =>
-        stateAfter(step).applied.find((write, i) => write !== (applied[i] ?? write)),
+      return findFirstValue(steps, "applies", (step) =>
+        stateAfter(step).applied.find((value, i) => value !== (applied[i] ?? value)),
       );
     case "AckedWritesSurvive":
-      return findMissedAck(steps, applied);
-    case "RefusedWritesVanish":
-      return findWrite(steps, "refuses", (step) =>
-        getOutcome(step)?.refused?.find((write) => applied.includes(write)),
+      return findFirstValue(steps, "acknowledges", (step) =>
+        listAcknowledged(step).find((value) => !applied.includes(value)),
       );
-    case "LinearizableReads":
-      return findStaleRead(steps);
+    case "RefusedWritesVanish":
+      return findFirstValue(steps, "refuses", (step) =>
+        listOwnOutcomes(step)
+          .flatMap(({ refused = [] }) => refused)
+          .find((value) => applied.includes(value)),
+      );
     default:
       return [];
   }
 }
 
-/** Tells the arrival of a read that the last step answers, and what a client had seen before that. */
-function findStaleRead(steps: readonly PlacedStep[]): StepFact[] {
-  const chosen = maxBy(steps.map(stateAfter), ({ applied }) => applied.length)!.applied;
-  for (const [id, length] of getOutcome(steps.at(-1)!)?.reads ?? []) {
-    const arrival = steps.findIndex(({ op, arg }) => op === "read" && arg === id);
-    const earlier = steps.slice(0, arrival);
-    const [missed] = [
-      ...findMissedAck(earlier, chosen.slice(0, length)),
-      ...findWrite(earlier, "answers a read with", (step) =>
-        getOutcome(step)?.reads?.some(([, seen]) => seen! > length!) ? chosen[length!] : undefined,
+/** Returns what a client had seen, the later start of a read, and that read's result in the last step. */
+function explainStaleRead(steps: readonly AnnotatedStep[]): StepFact[] {
+  const last = steps.at(-1);
+  if (last === undefined) return [];
+  const { applied } = maxBy(steps.map(stateAfter), (state) => state.applied.length)!;
+
+  for (const { id, length } of listReads(last)) {
+    const start = steps.find(({ op, arg }) => op === "read" && arg === id);
+    if (start === undefined) continue;
+    const earlier = steps.slice(0, start.index);
+    const result = applied.slice(0, length);
+
+    const [seen] = [
+      ...findFirstValue(earlier, "acknowledges", (step) =>
+        listAcknowledged(step).find((value) => !result.includes(value)),
+      ),
+      ...findFirstValue(earlier, "serves a read that includes", (step) =>
+        listReads(step).some((read) => read.length > length) ? applied[length] : undefined,
       ),
     ];
-    if (missed) return [missed, { index: arrival, text: "gets a client's read" }];
+    if (seen === undefined) continue;
+
+    const missing = formatWrittenValues([seen.value]);
+    const text = `serves a read with the result ${formatReadResult(last, length)}, which lacks ${missing}`;
+    const startFacts = start === last ? [] : [{ step: start, text: "receives a client's read" }];
+    return [seen, ...startFacts, { step: last, text }];
   }
   return [];
 }
 
-const findMissedAck = (steps: readonly PlacedStep[], writes: readonly number[]): StepFact[] =>
-  findWrite(steps, "acknowledges", (step) =>
-    getOutcome(step)?.acked?.find((write) => !writes.includes(write)),
-  );
-
-/** Tells the first step in which `select` finds a write, if there is one. */
-function findWrite(
-  steps: readonly PlacedStep[],
+/** Returns a fact such as "acknowledges v1" for the first step in which `select` finds a value, if any. */
+function findFirstValue(
+  steps: readonly AnnotatedStep[],
   verb: string,
-  select: (step: PlacedStep) => number | undefined,
-): StepFact[] {
-  const step = steps.find((each) => select(each) !== undefined);
-  return step ? [{ index: step.index, text: `${verb} write ${select(step)}` }] : [];
+  select: (step: AnnotatedStep) => number | undefined,
+): (StepFact & { readonly value: number })[] {
+  for (const step of steps) {
+    const value = select(step);
+    if (value !== undefined)
+      return [{ step, value, text: `${verb} ${formatWrittenValues([value])}` }];
+  }
+  return [];
 }
 
-const getOutcome = ({ outcomes, member }: PlacedStep) =>
-  outcomes.find((outcome) => outcome.member === member);
+const listAcknowledged = (step: AnnotatedStep): number[] =>
+  listOwnOutcomes(step).flatMap(({ acked = [] }) => acked);
+
+const listReads = (step: AnnotatedStep) =>
+  listOwnOutcomes(step).flatMap(({ reads = [] }) =>
+    reads.map(([id, length]) => ({ id: id!, length: length! })),
+  );

@@ -1,13 +1,15 @@
 /**
- * Builds the timeline of a run of real code, from which the table and the page are made. Its steps have the
- * numbers of the saved run's, and those of the recovery count on from there. A saved run has only the beginning
- * of a long recovery, so one last step stands for the rest of it.
+ * Converts a saved run of real code into a timeline, the form that the table and the viewer read.
+ *
+ * The timeline has one step for each step of the run, followed by those of the liveness check. A liveness
+ * check can take 10,000 steps, of which the file keeps only the first ones. So one extra step at the end,
+ * "The run ends 9,000 steps later", leads to the final states.
  */
 
 import { compact, range, uniq } from "es-toolkit";
 
 import type { SavedRecovery } from "#checker/real-code/failures/saved-run.ts";
-import { describeGaps, findGaps } from "#checker/real-code/run/gaps.ts";
+import { isRestartOp } from "#checker/real-code/run/schedule.ts";
 import type {
   GroupedTimeline,
   MemberStatesByName,
@@ -15,41 +17,49 @@ import type {
   TimelineEvent,
   TimelineStep,
 } from "#traces/render/timeline.ts";
-import { toPlainLine } from "#traces/util/escape.ts";
-import { formatList, formatWithThousandsSeparators } from "#traces/util/format.ts";
+import { formatWithThousandsSeparators } from "#traces/util/format.ts";
+import { findFinalGaps } from "./diagnose.ts";
 import { isElected } from "./effects.ts";
 import { groupSteps, isRoutine, type RunRange } from "./events.ts";
+import { nameRunMember, nameRunMembers } from "./names.ts";
 import { describeStep } from "./sentences.ts";
 import { toTimelineStates } from "./states.ts";
 import {
   applyOutcomes,
-  placeSteps,
+  annotateSteps,
   stateAfter,
   stateBefore,
-  type PlacedStep,
+  type AnnotatedStep,
   type SentMessage,
   type ShownRun,
 } from "./steps.ts";
 
 export function buildRunTimeline(run: ShownRun): GroupedTimeline {
   const { recovery, property, setup } = run;
-  const placed = placeSteps(run);
-  const initial = toTimelineStates(placed.initial);
-  const absence = findAbsence(run, placed.steps);
-  const markers = recovery ? listMarkers(recovery, placed.steps, run.steps.length, absence) : [];
-  const ranges = groupSteps(placed.steps, uniq(markers.map(({ step }) => step)));
-  const steps = convertSteps(placed.steps, ranges, initial, absence);
+  const annotated = annotateSteps(run);
+  const initial = toTimelineStates(annotated.initial);
+  const downtime = findDowntime(run, annotated.steps);
+  const markers = recovery
+    ? listMarkers(recovery, annotated.steps, run.steps.length, downtime)
+    : [];
+  const ranges = groupSteps(annotated.steps, uniq(markers.map(({ step }) => step)));
+  const steps = convertSteps(annotated.steps, ranges, initial, downtime);
 
   if (recovery !== undefined) {
     const outcomes = recovery.finalStates.map((state, i) => ({ member: i + 1, state }));
-    const end = applyOutcomes(placed.steps.at(-1)?.after ?? placed.initial, outcomes);
-    const ending = createEnding(recovery, steps, initial, toTimelineStates(end, recovery.down));
-    steps.push(ending);
+    const end = applyOutcomes(annotated.steps.at(-1)?.after ?? annotated.initial, outcomes);
+    const finalStep = createFinalStep(
+      recovery,
+      steps,
+      initial,
+      toTimelineStates(end, recovery.down),
+    );
+    steps.push(finalStep);
     ranges.push({
       kind: "event",
-      firstStep: ending.index,
-      lastStep: ending.index,
-      description: ending.description,
+      firstStep: finalStep.index,
+      lastStep: finalStep.index,
+      description: finalStep.description,
     });
   }
   const last = steps.pop();
@@ -60,12 +70,12 @@ export function buildRunTimeline(run: ShownRun): GroupedTimeline {
     });
 
   return {
-    members: range(1, setup.members + 1).map((id) => ({ name: String(id), id: String(id) })),
+    members: range(1, setup.members + 1).map((id) => ({ name: nameRunMember(id), id: String(id) })),
     initial,
     steps,
     ranges,
     markers,
-    arrows: placed.messages.flatMap((message) => listArrows(message, placed.steps)),
+    arrows: annotated.messages.flatMap((message) => listArrows(message, annotated.steps)),
     eventNumbers: numberSteps(ranges),
     violation: { step: steps.length - 1, hasCommonTime: false },
     cycleStart: null,
@@ -74,41 +84,44 @@ export function buildRunTimeline(run: ShownRun): GroupedTimeline {
   };
 }
 
-/** The members that are down during a recovery, from the step with the index `start` on. */
-interface Absence {
+/** The members that are down during the liveness check, from the step with the index `start` on. */
+interface Downtime {
   readonly down: readonly number[];
   readonly start: number;
 }
 
-/** A recovery first ends every stall and restarts every stopped member, even one that it then does without. */
-function findAbsence({ steps, recovery }: ShownRun, placed: readonly PlacedStep[]): Absence {
+/** The liveness check first ends every stall and restarts every member, so some go down only after a few steps. */
+function findDowntime(
+  { steps, recovery }: ShownRun,
+  annotated: readonly AnnotatedStep[],
+): Downtime {
   const down = recovery?.down ?? [];
-  const last = placed.findLastIndex(({ member }) => down.includes(member));
+  const last = annotated.findLastIndex(({ member }) => down.includes(member));
   return { down, start: Math.max(steps.length, last + 1) };
 }
 
 function listMarkers(
   { marks }: SavedRecovery,
-  steps: readonly PlacedStep[],
+  steps: readonly AnnotatedStep[],
   start: number,
-  absence: Absence,
+  downtime: Downtime,
 ) {
-  const later = marks.map(({ step, text }) => ({
+  const recorded = marks.map(({ step, text }) => ({
     step: steps.findIndex(({ id }) => id === step),
     text,
   }));
-  // The others lie in the part of the recovery that was not saved.
-  return [...markEndOfFaults(start, absence), ...later.filter(({ step }) => step >= start)];
+  // A mark has the index -1 if it lies in the part of the liveness check that was not saved.
+  return [...markEndOfFaults(start, downtime), ...recorded.filter(({ step }) => step >= start)];
 }
 
-function markEndOfFaults(step: number, { down, start: downStep }: Absence) {
-  const stop = { step, text: "faults stop" };
+function markEndOfFaults(step: number, { down, start: downStep }: Downtime) {
+  const stop = { step, text: "Faults stop here, and the liveness check begins." };
   if (down.length === 0) return [stop];
 
-  const names = formatList(down.map(String));
+  const names = nameRunMembers(down);
   const [go, stay] = down.length === 1 ? ["goes", "stays"] : ["go", "stay"];
-  if (downStep === step) return [{ step, text: `faults stop, but ${names} ${stay} down` }];
-  return [stop, { step: downStep, text: `${names} ${go} down for good` }];
+  if (downStep === step) return [{ step, text: `Faults stop here, but ${names} ${stay} down.` }];
+  return [stop, { step: downStep, text: `${names} ${go} down for the rest of the run.` }];
 }
 
 const numberSteps = (ranges: readonly RunRange[]): Map<number, number> =>
@@ -121,30 +134,30 @@ const numberSteps = (ranges: readonly RunRange[]): Map<number, number> =>
   );
 
 function convertSteps(
-  placed: readonly PlacedStep[],
+  annotated: readonly AnnotatedStep[],
   ranges: readonly RunRange[],
   initial: MemberStatesByName,
-  absence: Absence,
+  downtime: Downtime,
 ): TimelineStep[] {
   const steps: TimelineStep[] = [];
   const clocks = new Map<number, number>();
   for (const { firstStep, lastStep, isRepetition = false } of ranges) {
-    for (const step of placed.slice(firstStep, lastStep + 1)) {
+    for (const step of annotated.slice(firstStep, lastStep + 1)) {
       const { index, op, member, arg } = step;
       if (op === "tick" && step.isRecovery) clocks.set(member, (clocks.get(member) ?? 0) + arg);
       const isNotable = !isRoutine(step);
       steps.push({
         index,
-        member: String(member),
+        member: nameRunMember(member),
         tick: Math.max(0, ...clocks.values()),
         timeMs: null,
-        events: listEvents(step, placed),
+        events: listEvents(step, annotated),
         description: describeStep(step),
         lines: [],
         before: steps.at(-1)?.after ?? initial,
-        after: toTimelineStates(step.after, index >= absence.start ? absence.down : []),
+        after: toTimelineStates(step.after, index >= downtime.start ? downtime.down : []),
         isNotable,
-        holdsPlayback: isNotable,
+        holdsPlayback: isNotable && !isRepetition,
         isMinor: isRepetition || (!isNotable && op === "tick"),
       });
     }
@@ -153,13 +166,13 @@ function convertSteps(
 }
 
 /** Lists the events that have an icon. */
-function listEvents(step: PlacedStep, all: readonly PlacedStep[]): TimelineEvent[] {
+function listEvents(step: AnnotatedStep, all: readonly AnnotatedStep[]): TimelineEvent[] {
   const [before, after] = [stateBefore(step), stateAfter(step)];
-  const [member, term] = [String(step.member), after.term ?? 0];
-  if (step.op === "restart") return [{ kind: "restarted", member, advance: 0 }];
+  const [member, term] = [nameRunMember(step.member), after.term ?? 0];
+  if (isRestartOp(step.op)) return [{ kind: "restarted", member, advance: 0 }];
   return compact<TimelineEvent | false | undefined>([
     step.op === "stall" && { kind: "stallDisk", member },
-    step.op === "disconnect" && { kind: "cut", member, to: String(step.arg) },
+    step.op === "disconnect" && { kind: "cut", member, to: nameRunMember(step.arg) },
     isElected(before, after) && { kind: "elected", member, term, voters: listVoters(step, all) },
     before.leader &&
       !after.leader && { kind: "deposed", member, term: before.term ?? 0, newTerm: term, by: null },
@@ -169,28 +182,33 @@ function listEvents(step: PlacedStep, all: readonly PlacedStep[]): TimelineEvent
 }
 
 /** Lists the members from which a new leader has heard since they recorded their vote for it. */
-function listVoters(election: PlacedStep, all: readonly PlacedStep[]): string[] {
+function listVoters(election: AnnotatedStep, all: readonly AnnotatedStep[]): string[] {
   const { term } = stateAfter(election);
   const voters = all.slice(0, election.index + 1).flatMap(({ delivered }) => {
     if (delivered?.to !== election.member || delivered.from === delivered.to) return [];
     const sender = delivered.states.get(delivered.from)!;
-    return sender.term === term && sender.vote === election.member ? String(delivered.from) : [];
+    return sender.term === term && sender.vote === election.member
+      ? nameRunMember(delivered.from)
+      : [];
   });
   return uniq(voters);
 }
 
 /** A message that arrives several times has an arrow for each. */
-function listArrows(message: SentMessage, steps: readonly PlacedStep[]): SequenceDiagramMessage[] {
+function listArrows(
+  message: SentMessage,
+  steps: readonly AnnotatedStep[],
+): SequenceDiagramMessage[] {
   const { type, note, sendStep, states, deliveries, loss } = message;
   const isIdle = (index: number): boolean => index >= 0 && isRoutine(steps[index]!);
   const isPeriodic = [sendStep, ...deliveries].every(isIdle);
   const arrow = {
-    from: String(message.from),
-    to: String(message.to),
+    from: nameRunMember(message.from),
+    to: nameRunMember(message.to),
     type,
     label: type.replace(/^Msg(?=[A-Z])/, ""),
     details: compact([note]),
-    // The message may carry another term than its sender's, which therefore only gives the color.
+    // We cannot read the message's own term, so we color the arrow by its sender's term.
     term: states.get(message.from)!.term ?? 0,
     sendStep,
     isRoutine: isPeriodic,
@@ -201,22 +219,22 @@ function listArrows(message: SentMessage, steps: readonly PlacedStep[]): Sequenc
   return [{ ...arrow, endStep: loss ?? null, outcome: loss === undefined ? "inFlight" : "lost" }];
 }
 
-function createEnding(
+function createFinalStep(
   recovery: SavedRecovery,
   steps: readonly TimelineStep[],
   initial: MemberStatesByName,
   after: MemberStatesByName,
 ): TimelineStep {
   const { omittedSteps } = recovery;
-  const gaps = listRecoveryGaps(recovery);
-  const when =
+  const description =
     omittedSteps === 0
-      ? "at the end"
-      : `${formatWithThousandsSeparators(omittedSteps)} steps later`;
-  const lacks = describeGaps(gaps).join("; ");
+      ? "The run ends."
+      : `The run ends ${formatWithThousandsSeparators(omittedSteps)} steps later.`;
   const last = steps.at(-1);
-  const ends = uniq(gaps.flatMap(({ leader, member }) => [String(leader), String(member)]));
-  const endingOf = ends.length > 0 ? ends.toSorted() : [...after.keys()];
+
+  // The diagram marks the leader and its lagging followers, or all members if nobody lags.
+  const marked = uniq(findFinalGaps(recovery).flatMap(({ leader, member }) => [leader, member]));
+  const endingOf = marked.length > 0 ? marked.map(nameRunMember).sort() : [...after.keys()];
   return {
     index: steps.length,
     member: endingOf[0]!,
@@ -224,8 +242,7 @@ function createEnding(
     tick: last?.tick ?? 0,
     timeMs: null,
     events: [],
-    description:
-      lacks === "" ? `the run ends${omittedSteps === 0 ? "" : ` ${when}`}` : `${when}, ${lacks}`,
+    description,
     lines: [],
     before: last?.after ?? initial,
     after,
@@ -233,22 +250,4 @@ function createEnding(
     holdsPlayback: true,
     isMinor: false,
   };
-}
-
-export function listRecoveryGaps({ finalStates, down }: SavedRecovery) {
-  const states = finalStates.map(({ leader, term, first = 1, log, commit, voters }, i) => {
-    const state = { isLeader: leader, term, log: log && { first, terms: log }, commit, voters };
-    return [i + 1, state] as const;
-  });
-  return findGaps(new Map(states.filter(([id]) => !down.includes(id))));
-}
-
-/** Says what a stuck cluster does instead of recovering, as in "1 sends 7 Append to 2 (term 4)". */
-export function listLastMessages({ property, recovery }: ShownRun): string[] {
-  if (recovery === undefined || property === "ElectionRounds") return [];
-  if (recovery.lastMessages.length === 0) return ["nobody sends anything"];
-  return recovery.lastMessages.map(({ from, to, type, note, count }) => {
-    const text = `${from} sends ${count} ${toPlainLine(type)} to ${to}`;
-    return note === undefined ? text : `${text} (${note})`;
-  });
 }

@@ -1,233 +1,261 @@
 /**
- * Puts the steps of a run into sentences. Each tells an action, its effects, and the messages that it loses:
+ * Describes the steps of a run in plain sentences. A description has up to three parts: the input,
+ * its effects (see effects.ts), and the messages that never arrive. For example:
  *
- *     member 3 times out, and wins term 2 with member 1; its Vote to 2 is lost
- *     2 gets 8 Append from 3; its 8 Stored to 3 are lost
+ *     A client writes v1 to n2. n2 appends index 3. n2's Append to n1 is lost.
+ *     n3 receives Append from n2, steps down and overwrites index 3.
  */
 
-import { compact, countBy, sumBy, uniq, uniqBy } from "es-toolkit";
+import { compact, countBy, sumBy, uniq, without } from "es-toolkit";
 
-import { formatNumberRuns } from "#traces/render/values.ts";
+import { formatWrittenValues } from "#traces/render/values.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
 import { formatCountWithNoun, formatList, truncate } from "#traces/util/format.ts";
-import { listEffects } from "./effects.ts";
+import { isElected, listEffects } from "./effects.ts";
+import { nameRunMember, nameRunMembers } from "./names.ts";
 import {
-  labelMessage,
+  isTimerStep,
+  messageKindKey,
   stateAfter,
   stateBefore,
-  type PlacedStep,
+  type AnnotatedStep,
   type SentMessage,
 } from "./steps.ts";
 
-type Steps = readonly PlacedStep[];
+type Steps = readonly AnnotatedStep[];
+
+/** An input is either something that the member does, such as "restarts", or a sentence with another subject. */
+type InputText = { readonly predicate: string } | { readonly sentence: string };
 
 const maxNoteLength = 70;
 
-/** Tells all that one step does. */
-export function describeStep(step: PlacedStep): string {
+/** Describes one step completely, including every message that it sends. */
+export function describeStep(step: AnnotatedStep): string {
+  const sendStep = step.delivered?.sendStep ?? -1;
+  const input = describeInput([step], sendStep < 0 ? undefined : `step ${sendStep + 1}`);
+
   const sent = step.sent.filter(({ from }) => from === step.member);
-  const sends =
-    sent.length > 0 && !isRoutineTimer(step) && `sends ${nameMessages(sent).join(", ")}`;
-  const effects = compact([...listEffects([step], false), sends]);
-  const origin =
-    step.delivered && step.delivered.sendStep >= 0
-      ? `step ${step.delivered.sendStep + 1}`
-      : undefined;
-  return joinClauses(step, describeAction([step], origin), effects) + describeFates([step]);
+  const text = joinSentences([step], input, [...listEffects([step]), ...describeSending(sent)]);
+  const note = findAdapterNote([step]);
+  return note === undefined ? text : `${text} (${note})`;
 }
 
 /**
- * Tells one step, or several that are alike, beside the cells of a table.
+ * Describes one step, or several consecutive steps of the same kind, as one event.
  *
- * @param origin - Where the message of the first step was sent, such as "event 4".
+ * @param origin - Where the first step's message was sent, such as "event 4".
  */
-export function describeAlikeSteps(steps: Steps, origin?: string): string {
+export function describeSimilarSteps(steps: Steps, origin?: string): string {
   const first = steps[0]!;
-  const effects = listEffects(steps, true);
-  // A delivery without any other effect must still show what it has caused.
-  const replies = steps
-    .flatMap(({ sent }) => sent)
-    .filter(({ deliveries }) => deliveries.length > 0);
-  if (first.op === "deliver" && replies.length > 0 && listEffects(steps, false).length === 0)
-    effects.push(`sends ${formatList(listTypes(replies))}`);
-  return joinClauses(first, describeAction(steps, origin), effects) + describeFates(steps);
+  const effects = listEffects(steps);
+  // A message that never arrives gets a sentence of its own.
+  const sent = steps.flatMap((step) => without(step.sent, ...step.lost, ...step.delayed));
+
+  // Messages are usually implied by the effects. Without any, they are the reason why the step matters.
+  if (isTimerStep(first) && !startsElection(first)) effects.push(...describeSending(sent));
+  if (first.op === "deliver" && effects.length === 0)
+    effects.push(...describeSending(sent.filter(({ deliveries }) => deliveries.length > 0)));
+  return joinSentences(steps, describeInput(steps, origin), effects);
 }
 
-/** Tells the steps from a member's timeout to its victory. */
+/** Describes the steps from the start of an election to its candidate's victory. */
 export function describeElection(steps: Steps): string {
-  const last = steps.at(-1)!;
-  const answers = steps.filter(({ member }) => member === last.member);
-  const voters = uniq(answers.flatMap(({ message }) => message?.from ?? [])).sort();
-  const { term } = stateAfter(last);
-  const prize = term === undefined ? "the election" : `term ${term}`;
-  const noun = voters.length === 1 ? "member" : "members";
-  const help = voters.length === 0 ? "alone" : `with ${noun} ${formatList(voters.map(String))}`;
-  return `${tellTimeout(last)}, and wins ${prize} ${help}${describeFates(steps)}`;
+  const victory = steps.at(-1)!;
+  const replies = steps.filter(({ member }) => member === victory.member);
+  const voters = uniq(replies.flatMap(({ message }) => message?.from ?? []));
+
+  let votes = `the votes of ${nameRunMembers(voters)}`;
+  if (voters.length === 1) votes = `${nameRunMembers(voters)}'s vote`;
+  if (voters.length === 0) votes = "its own vote";
+
+  const election = `${nameRunMember(victory.member)} starts an election and wins it with ${votes}.`;
+  return [election, ...describeUndelivered(steps)].join(" ");
 }
 
-/** Counts what happens in steps that change nothing, as in "3 ticks pass; 6 Heartbeat arrive". */
+/** Counts what happens in steps that change nothing, as in "3 ticks pass. 6 Heartbeat messages arrive". */
 export function describeRoutineSteps(steps: Steps): string {
-  const ticks = steps.filter(({ op }) => op === "tick");
-  const elapsed = Math.max(0, ...Object.values(countBy(ticks, ({ member }) => member)));
+  const ticksByMember = countBy(
+    steps.filter(({ op }) => op === "tick"),
+    ({ member }) => member,
+  );
+  const ticks = Math.max(0, ...Object.values(ticksByMember));
   const arrivals = steps.flatMap(({ message }) => message ?? []);
-  const byType = Map.groupBy(arrivals, ({ type }) => toPlainLine(type));
-  const counts = [...byType].map(([type, { length }]) => `${length} ${type}`);
+  const arrivalsByType = Array.from(
+    Map.groupBy(arrivals, ({ type }) => type),
+    ([type, { length }]) => countMessages(length, type),
+  );
   const losses = sumBy(steps, ({ lost }) => lost.length);
+
   return compact([
-    elapsed > 0 && `${formatCountWithNoun(elapsed, "tick")} ${elapsed === 1 ? "passes" : "pass"}`,
+    ticks > 0 && `${formatCountWithNoun(ticks, "tick")} ${ticks === 1 ? "passes" : "pass"}.`,
     arrivals.length > 0 &&
-      `${formatList(counts)} ${arrivals.length === 1 ? "arrives" : "arrive"}, and no state changes`,
-    losses > 0 && `${formatCountWithNoun(losses, "message")} ${losses === 1 ? "is" : "are"} lost`,
-  ]).join("; ");
+      `${formatList(arrivalsByType)} ${arrivals.length === 1 ? "arrives" : "arrive"}, and no state changes.`,
+    losses > 0 && `${formatCountWithNoun(losses, "message")} ${losses === 1 ? "is" : "are"} lost.`,
+  ]).join(" ");
 }
 
-function joinClauses({ member }: PlacedStep, action: string, effects: readonly string[]): string {
-  if (effects.length === 0) return action;
-  if (action.startsWith(`${member} `) || action.startsWith(`member ${member} `))
-    return `${[action, ...effects.slice(0, -1)].join(", ")}, and ${effects.at(-1)}`;
-  if (action.endsWith(` at ${member}`)) return `${action}, which ${formatList(effects)}`;
-  return `${action}, and ${member} ${formatList(effects)}`;
+/** Returns the adapter's own description of a single step's message or job, as in "Append: term 2, index 1". */
+export function findAdapterNote(steps: Steps): string | undefined {
+  if (steps.length > 1) return undefined;
+  const { message, job } = steps[0]!;
+  if (message?.note)
+    return `${toPlainLine(message.type)}: ${truncate(message.note, maxNoteLength)}`;
+  if (job === undefined) return undefined;
+
+  const pending = stateBefore(steps[0]!).jobs?.find(
+    ({ kind, cause, nth }) => kind === job.kind && cause === job.cause && nth === job.nth,
+  );
+  return pending?.note ? `${job.kind}: ${truncate(pending.note, maxNoteLength)}` : undefined;
 }
 
-function describeAction(steps: Steps, origin: string | undefined): string {
-  const step = steps[0]!;
-  const { op, member, arg, job } = step;
+function joinSentences(steps: Steps, input: InputText, effects: readonly string[]): string {
+  const describeMember = (phrases: readonly string[]) =>
+    phrases.length === 0 ? [] : [`${nameRunMember(steps[0]!.member)} ${formatList(phrases)}.`];
+
+  const sentences =
+    "predicate" in input
+      ? describeMember([input.predicate, ...effects])
+      : [`${input.sentence}.`, ...describeMember(effects)];
+  return [...sentences, ...describeUndelivered(steps)].join(" ");
+}
+
+function describeInput(steps: Steps, origin: string | undefined): InputText {
+  const { op, member, arg, job } = steps[0]!;
+  const [name, peer] = [nameRunMember(member), nameRunMember(arg)];
   const times = steps.length === 1 ? "" : ` ${steps.length} times`;
+  const describeRequest = (request: string) => ({
+    sentence: `A client asks ${name}${times} to ${request}`,
+  });
+
   switch (op) {
     case "deliver":
-      return describeDeliveries(steps, origin);
+      return { predicate: describeDelivery(steps, origin) };
     case "timeout":
     case "tick":
       return describeTimer(steps, times);
-    case "propose":
-      return `${steps.length === 1 ? "a client writes" : "clients write"} ${formatNumberRuns(steps.map((each) => each.arg))} at ${member}`;
-    case "read":
-      return `a client reads${times} at ${member}`;
-    case "restart":
-      return `${member} restarts${times}`;
-    case "crash":
-      return `${member} crashes and restarts${times}, keeping its unsynced writes`;
-    case "tornRestart":
-      return `${member} loses power and restarts${times}; only some unsynced writes survive`;
-    case "compact":
-      return `${member} compacts its log${times}`;
-    case "add":
-    case "demote":
-    case "remove":
-      return `${member} is asked${times} to ${op} ${arg}`;
-    case "addLearner":
-      return `${member} is asked${times} to add ${arg} as a learner`;
-    case "transfer":
-      return `${member} is asked${times} to hand over to ${arg}`;
-    case "stall":
-      return `the disk of ${member} stalls${times}`;
-    case "sync":
-      return `the disk of ${member} completes its writes${times}`;
-    case "suspect":
-      return `${member} is told${times} that ${arg} is down`;
-    case "finish":
-    case "fail": {
-      const pending = stateBefore(step).jobs?.find(
-        (each) => each.cause === job!.cause && each.nth === job!.nth && each.kind === job!.kind,
-      );
-      const note =
-        steps.length === 1 && pending?.note ? ` (${truncate(pending.note, maxNoteLength)})` : "";
-      return `a pending ${job!.kind} of ${member}${note} ${op === "fail" ? "fails" : "completes"}${times}`;
+
+    case "propose": {
+      const values = formatWrittenValues(steps.map((step) => step.arg));
+      const subject = steps.length === 1 ? "A client writes" : "Clients write";
+      return { sentence: `${subject} ${values} to ${name}` };
     }
+    case "read":
+      return { sentence: `A client reads from ${name}${times}` };
+    case "add":
+      return describeRequest(`add ${peer} as a voter`);
+    case "addLearner":
+      return describeRequest(`add ${peer} as a learner`);
+    case "demote":
+      return describeRequest(`demote ${peer} to a learner`);
+    case "remove":
+      return describeRequest(`remove ${peer} from the cluster`);
+    case "transfer":
+      return describeRequest(`transfer the leadership to ${peer}`);
+
+    case "restart":
+      return { predicate: `restarts${times}` };
+    case "crash":
+      return { sentence: `${name} crashes and restarts${times}, keeping its unsynced writes` };
+    case "tornRestart":
+      return {
+        sentence: `${name} loses power and restarts${times}, keeping only some of its unsynced writes`,
+      };
     case "disconnect":
-      return `the connection between ${member} and ${arg} breaks${times}`;
+      return { sentence: `The connection between ${name} and ${peer} breaks${times}` };
+    case "suspect":
+      return { predicate: `is told${times} that ${peer} is down` };
+
+    case "compact":
+      return { predicate: `compacts its log${times}` };
+    case "stall":
+      return { sentence: `${name}'s disk stalls${times}` };
+    case "sync":
+      return { sentence: `${name}'s disk resumes and completes its pending writes${times}` };
+    case "finish":
+      return { sentence: `A pending ${job!.kind} job on ${name} completes${times}` };
+    case "fail":
+      return { sentence: `A pending ${job!.kind} job on ${name} fails${times}` };
   }
 }
 
-function describeDeliveries(steps: Steps, origin: string | undefined): string {
-  const { member, message, arrival } = steps[0]!;
-  const { type, from, note } = message!;
-  const details =
-    steps.length > 1
-      ? compact([arrival])
-      : compact([
-          arrival && origin ? `${arrival}, from ${origin}` : arrival,
-          note && truncate(note, maxNoteLength),
-        ]);
-  const text = `${member} gets ${countMessages(steps.length, type)} from ${from}`;
-  return details.length === 0 ? text : `${text} (${details.join("; ")})`;
-}
+const arrivalAdjectives = { again: "duplicate", late: "delayed", older: "earlier" } as const;
 
-export const isTimer = ({ op }: PlacedStep): boolean => op === "timeout" || op === "tick";
+/** Returns a phrase such as "receives Vote from n3", or "receives a delayed Vote from n3 (sent in event 2)". */
+function describeDelivery(steps: Steps, origin: string | undefined): string {
+  const { message, arrival } = steps[0]!;
+  const sender = nameRunMember(message!.from);
+  if (arrival === undefined)
+    return `receives ${countMessages(steps.length, message!.type)} from ${sender}`;
 
-/** A leader's timer sends heartbeats. A follower's may send its leader a late answer. */
-function isRoutineTimer(step: PlacedStep): boolean {
-  if (!isTimer(step)) return false;
-  const [before, after] = [stateBefore(step), stateAfter(step)];
-  const campaigns = after.leader || after.candidate || after.term !== before.term;
-  const answers = step.sent.length > 0 && step.sent.every(({ to }) => step.before.get(to)?.leader);
-  return before.leader || (answers && !campaigns);
-}
-
-/** A bare "3 times out" would read as a count. */
-const tellTimeout = ({ member }: PlacedStep): string => `member ${member} times out`;
-
-function describeTimer(steps: Steps, times: string): string {
-  const step = steps[0]!;
-  const { op, member, sent } = step;
-  if (isRoutineTimer(step) && sent.length > 0)
-    return `${member} sends ${formatList(listTypes(sent))}${times}`;
-  if (isRoutineTimer(step) && op === "timeout") return `${member} waits`;
-  const becomesCandidate = stateAfter(step).candidate && !stateBefore(step).candidate;
-  if (sent.length > 0 || op === "timeout" || becomesCandidate) return tellTimeout(step) + times;
-  // The earlier ticks of a recovery have no row.
-  if (step.isRecovery) return `time passes at ${member}`;
-  return `${member} waits for ${formatCountWithNoun(
-    sumBy(steps, ({ arg }) => arg),
-    "tick",
-  )}`;
-}
-
-/** Returns clauses such as "; its Append to 2, 3 is lost", or "". */
-function describeFates(steps: Steps): string {
-  const { op, member } = steps.at(-1)!;
-  const subject = op === "disconnect" ? null : member;
-  const sent = steps.flatMap((step) => step.sent);
-  const clauses = (["lost", "delayed"] as const).map((fate) => {
-    const messages = steps.flatMap((step) => step[fate]);
-    if (messages.length === 0) return "";
-    const owned = [...Map.groupBy(messages, ({ from }) => from)].map(([from, own]) => {
-      const owner = from === subject ? "its" : `${from}'s`;
-      return `${owner} ${nameMessages(own, sent).join(" and ")}`;
-    });
-    const isOneBroadcast =
-      uniqBy(messages, ({ from, type }) => `${from} ${type}`).length === 1 &&
-      uniqBy(messages, ({ to }) => to).length === messages.length;
-    return `; ${owned.join(" and ")} ${isOneBroadcast ? "is" : "are"} ${fate}`;
-  });
-  return clauses.join("");
+  const kind = `${arrivalAdjectives[arrival]} ${message!.type}`;
+  if (steps.length > 1) return `receives ${countMessages(steps.length, kind)} from ${sender}`;
+  const text = `receives ${arrival === "older" ? "an" : "a"} ${toPlainLine(kind)} from ${sender}`;
+  return origin === undefined ? text : `${text} (sent in ${origin})`;
 }
 
 /**
- * Names the messages of one sender, as in "Vote to 2, 3" and "8 Stored to 1".
- *
- * @param sent - All that was sent with them. If only some of a kind are meant, those are "Append (1 of 2) to 3".
+ * We never say that a member "times out". The step "timeout" only ticks until the member reacts in
+ * some way, and that may be at its first tick, for example to send a heartbeat or to start a disk write.
  */
-function nameMessages(messages: readonly SentMessage[], sent = messages): string[] {
-  const totals = countBy(sent, labelMessage);
-  const perLink = [...Map.groupBy(messages, labelMessage).values()];
-  const alike = Map.groupBy(perLink, (same) => {
-    const { type } = same[0]!;
-    const total = totals[labelMessage(same[0]!)] ?? 0;
-    if (same.length >= total) return countMessages(same.length, type);
-    return `${toPlainLine(type)} (${same.length} of ${total})`;
-  });
-  return [...alike].map(([name, links]) => {
-    const each = links.length > 1 && links[0]!.length > 1 ? "each of " : "";
-    return `${name} to ${each}${links
-      .map((same) => same[0]!.to)
-      .sort()
-      .join(", ")}`;
+function describeTimer(steps: Steps, times: string): InputText {
+  const step = steps[0]!;
+  if (startsElection(step)) return { predicate: `starts an election${times}` };
+
+  const name = nameRunMember(step.member);
+  // During the liveness check, the ticks before this one have no event, so a count would mislead.
+  if (step.op === "timeout" || step.isRecovery) return { sentence: `Time passes on ${name}` };
+  const ticks = sumBy(steps, ({ arg }) => arg);
+  return { sentence: `${name}'s clock advances by ${formatCountWithNoun(ticks, "tick")}` };
+}
+
+function startsElection(step: AnnotatedStep): boolean {
+  const [before, after] = [stateBefore(step), stateAfter(step)];
+  const becomesCandidate = after.candidate === true && !before.candidate;
+  return becomesCandidate || after.term! > before.term! || isElected(before, after);
+}
+
+/** Returns a phrase for each type of message, such as "sends Vote to n2 and n3". */
+function describeSending(messages: readonly SentMessage[]): string[] {
+  return Array.from(
+    Map.groupBy(messages, ({ type }) => type),
+    ([type, sameType]) => `sends ${toPlainLine(type)} to ${nameReceivers(sameType)}`,
+  );
+}
+
+/** Returns a sentence for each sender and type of the messages that are lost or delayed. */
+function describeUndelivered(steps: Steps): string[] {
+  const sent = steps.flatMap((step) => step.sent);
+  return (["lost", "delayed"] as const).flatMap((outcome) => {
+    const undelivered = steps.flatMap((step) => step[outcome]);
+    const groups = Map.groupBy(undelivered, ({ from, type }) => `${from} ${type}`);
+    return Array.from(groups.values(), (messages) => {
+      const verb = messages.length === 1 ? "is" : "are";
+      return `${nameUndelivered(messages, sent)} ${verb} ${outcome}.`;
+    });
   });
 }
 
-const countMessages = (count: number, type: string): string =>
-  count === 1 ? toPlainLine(type) : `${count} ${toPlainLine(type)}`;
+/**
+ * Names messages of one sender and type, as in "n1's Vote to n3".
+ *
+ * @param sent - Everything that the same steps sent. If a similar message among them does arrive, the
+ *   name must say so: "1 of n1's 2 Vote messages to n3".
+ */
+function nameUndelivered(messages: readonly SentMessage[], sent: readonly SentMessage[]): string {
+  const { from, type } = messages[0]!;
+  const [sender, receivers] = [nameRunMember(from), nameReceivers(messages)];
+  const kinds = new Set(messages.map(messageKindKey));
+  const total = sent.filter((message) => kinds.has(messageKindKey(message))).length;
 
-const listTypes = (messages: readonly SentMessage[]): string[] =>
-  uniq(messages.map(({ type }) => toPlainLine(type)));
+  if (messages.length < total)
+    return `${messages.length} of ${sender}'s ${countMessages(total, type)} to ${receivers}`;
+  if (messages.length > 1 && messages.length === kinds.size)
+    return `${sender}'s ${toPlainLine(type)} messages to ${receivers}`;
+  return `${sender}'s ${countMessages(messages.length, type)} to ${receivers}`;
+}
+
+const nameReceivers = (messages: readonly SentMessage[]): string =>
+  nameRunMembers(uniq(messages.map(({ to }) => to)));
+
+const countMessages = (count: number, type: string): string =>
+  count === 1 ? toPlainLine(type) : `${count} ${toPlainLine(type)} messages`;

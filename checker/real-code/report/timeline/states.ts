@@ -1,9 +1,15 @@
-/** Converts what an adapter has reported of its members into the states of a timeline. */
+/**
+ * Converts the member states that an adapter reports into those of the viewer, which follow the model.
+ *
+ * For example, an adapter reports a log as the term of each entry, [1, 1, 2]. The viewer expects runs of
+ * entries with the same term: term 1 up to index 2, and term 2 up to index 3.
+ */
 
 import { memoizeByObject } from "#model/memoize.ts";
 import type { SavedState } from "#checker/real-code/failures/saved-run.ts";
 import type { PartialMemberState } from "#traces/format/election-events.ts";
 import { unknownTerm, type MemberLog, type MemberStatesByName } from "#traces/render/timeline.ts";
+import { nameRunMember } from "./names.ts";
 import type { ReportedStates } from "./steps.ts";
 
 /** @param down - The members that stay down. */
@@ -14,18 +20,18 @@ export const toTimelineStates = (
   new Map(
     [...states].map(([id, saved]) => {
       const state = convertState(saved);
-      return [String(id), down.includes(id) ? { ...state, up: false } : state];
+      return [nameRunMember(id), down.includes(id) ? { ...state, up: false } : state];
     }),
   );
 
-/** Most steps leave most states as they are, and the viewer skips a state that is the same object. */
+/** Memoized, because the viewer detects an unchanged state by its identity. */
 const convertState = memoizeByObject((state: SavedState): PartialMemberState => {
   const { term, commit, vote, log, first = 1, applied, note, jobs = [] } = state;
   return {
     up: !state.stopped,
     role: findRole(state),
     ...(term !== undefined && { term }),
-    ...(vote !== undefined && { vote: vote === 0 ? null : String(vote) }),
+    ...(vote !== undefined && { vote: vote === 0 ? null : nameRunMember(vote) }),
     ...(log !== undefined && { log: convertLog(first, log) }),
     ...(commit !== undefined && { commit }),
     reported: {
@@ -50,7 +56,7 @@ function convertLog(first: number, terms: readonly number[]): MemberLog {
 
 function convertMembership({ voters, learners = [], outgoing = [] }: SavedState) {
   if (voters === undefined) return undefined;
-  const name = (ids: readonly number[]): string[] => ids.map(String).sort();
+  const name = (ids: readonly number[]): string[] => ids.map(nameRunMember).sort();
   const joint = { voters: name(outgoing), learners: [], autoLeave: false };
   return {
     voters: name(voters),

@@ -1,9 +1,12 @@
 /**
- * Follows a saved run step by step. The file has only what each step changed and sent, so this derives the
- * states around each step, and the fate of each message.
+ * Reconstructs what happened in each step of a saved run.
  *
- * A run has no step that loses a message: it just never delivers it. So a message counts as lost in the step
- * that sends it. A stream is the exception, since it loses a message only when its connection breaks.
+ * The file records only what each step changed and sent. To describe a step, we also need the states of
+ * all members around it, and what became of each message. For example, if step 3 sends Vote to n2 and
+ * n3, and only n2 ever receives it, we annotate step 3 with a lost Vote to n3.
+ *
+ * A run has no step that drops a message. It simply never delivers it, so we count the message as lost in
+ * the step that sends it. On a stream network, a message is lost only when its connection breaks.
  */
 
 import { pick, range } from "es-toolkit";
@@ -14,9 +17,13 @@ import type {
   SavedState,
   SavedStep,
 } from "#checker/real-code/failures/saved-run.ts";
+import { isRestartOp } from "#checker/real-code/run/schedule.ts";
 
-/** The parts of a saved run that tell what happened. */
-export type ShownRun = Pick<SavedRun, "property" | "setup" | "start" | "steps" | "recovery"> & {
+/** The parts of a saved run that its table and its page need. */
+export type ShownRun = Pick<
+  SavedRun,
+  "property" | "reason" | "setup" | "start" | "steps" | "recovery"
+> & {
   readonly hello: Pick<SavedRun["hello"], "network">;
 };
 
@@ -30,7 +37,7 @@ export interface SentMessage {
   readonly note: string | undefined;
   /** The index of the sending step, or -1 for a member's first start. */
   readonly sendStep: number;
-  /** The states right after it was sent. */
+  /** The states of all members right after the message was sent. */
   readonly states: ReportedStates;
   /** The indexes of the steps that deliver it. */
   readonly deliveries: number[];
@@ -38,47 +45,57 @@ export interface SentMessage {
   loss?: number;
 }
 
-export interface PlacedStep extends SavedStep {
-  /** Its position among the steps of the run, which those of the recovery follow. */
+export interface AnnotatedStep extends SavedStep {
+  /** The step's position in the run. The steps of the liveness check come last. */
   readonly index: number;
+  /** True if the step belongs to the liveness check (`recovery` in the file), after faults have stopped. */
   readonly isRecovery: boolean;
   readonly panics: boolean;
   readonly before: ReportedStates;
   readonly after: ReportedStates;
   readonly delivered: SentMessage | undefined;
-  /** "older" is a message that comes in time, but could be taken for a later one that is lost or delayed. */
+  /**
+   * Set if the delivered message is not the one that a reader would expect. It is a duplicate ("again"),
+   * was delayed ("late"), or could be mistaken for a later message of its kind that never arrives ("older").
+   */
   arrival: "again" | "late" | "older" | undefined;
   readonly sent: readonly SentMessage[];
   readonly lost: SentMessage[];
-  /** What it sends on a stream, and neither arrives nor is lost while the faults last. */
+  /** The messages that the step sends on a stream, and that are still in flight when the faults stop. */
   readonly delayed: SentMessage[];
 }
 
-export interface PlacedRun {
+interface AnnotatedRun {
   readonly initial: ReportedStates;
-  readonly steps: readonly PlacedStep[];
+  readonly steps: readonly AnnotatedStep[];
   readonly messages: readonly SentMessage[];
 }
 
-export const stateBefore = ({ before, member }: PlacedStep): SavedState => before.get(member)!;
-export const stateAfter = ({ after, member }: PlacedStep): SavedState => after.get(member)!;
+export const stateBefore = ({ before, member }: AnnotatedStep): SavedState => before.get(member)!;
+export const stateAfter = ({ after, member }: AnnotatedStep): SavedState => after.get(member)!;
 
-export function placeSteps(run: ShownRun): PlacedRun {
+/** Omits the outcomes of other members, which can react to a broken connection within the same step. */
+export const listOwnOutcomes = ({ outcomes, member }: AnnotatedStep): Outcome[] =>
+  outcomes.filter((outcome) => outcome.member === member);
+
+export const isTimerStep = ({ op }: SavedStep): boolean => op === "timeout" || op === "tick";
+
+export function annotateSteps(run: ShownRun): AnnotatedRun {
   // A member whose first start has failed has no state of its own.
   const blank = range(1, run.setup.members + 1).map(
     (id) => [id, { leader: false, applied: [] }] as const,
   );
   const initial = applyOutcomes(new Map(blank), run.start);
-  const post = new MessageRegister();
-  post.send(0, -1, run.start, initial);
+  const tracker = new MessageTracker();
+  tracker.send(0, -1, run.start, initial);
 
-  const steps: PlacedStep[] = [];
+  const steps: AnnotatedStep[] = [];
   for (const [index, step] of [...run.steps, ...(run.recovery?.steps ?? [])].entries()) {
     const before = steps.at(-1)?.after ?? initial;
     const after = applyOutcomes(before, step.outcomes);
     const isRecovery = index >= run.steps.length;
-    const delivery = post.receive(step, index, before);
-    const sent = post.send(step.id, index, step.outcomes, after);
+    const delivery = tracker.receive(step, index, before);
+    const sent = tracker.send(step.id, index, step.outcomes, after);
     steps.push({
       ...step,
       index,
@@ -93,19 +110,34 @@ export function placeSteps(run: ShownRun): PlacedRun {
     });
   }
 
-  const messages = post.list();
-  if (steps.length > 0) settleFates(run, steps, messages);
+  const messages = tracker.list();
+  if (steps.length > 0) markUndeliveredMessages(run, steps, messages);
   markOlderArrivals(steps.slice(0, run.steps.length));
   return { initial, steps, messages };
 }
 
-/** Only a member that panics gives no answer. A broken connection needs none, and the first of several ticks may have one. */
-function hasPanicked({ property, steps }: ShownRun, step: SavedStep): boolean {
-  if (step.outcomes.length === 0) return step.op !== "disconnect";
-  return property === "NoPanic" && step === steps.at(-1) && ["timeout", "tick"].includes(step.op);
+/**
+ * Reporting `candidate` is optional. If a run has an election between members but no candidate, a member
+ * that is not the leader may be either a follower or a candidate.
+ */
+export function mayHideCandidates({ steps, recovery }: ShownRun): boolean {
+  const all = [...steps, ...(recovery?.steps ?? [])];
+  const outcomes = all.flatMap((step) => step.outcomes);
+  return (
+    outcomes.some(({ sent }) => sent?.length) && !outcomes.some(({ state }) => state?.candidate)
+  );
 }
 
-/** A member that hides its log, as while its disk is stalled, is shown with the last one that it reported. */
+/**
+ * A step without a response is a panic, except for a broken connection, which may need no command.
+ * A step of several ticks can also panic after its first ticks have had responses.
+ */
+function hasPanicked({ property, steps }: ShownRun, step: SavedStep): boolean {
+  if (step.outcomes.length === 0) return step.op !== "disconnect";
+  return property === "NoPanic" && step === steps.at(-1) && isTimerStep(step);
+}
+
+/** An adapter may omit a log, for example while the disk is stalled. We then keep the last reported one. */
 export function applyOutcomes(
   states: ReportedStates,
   outcomes: readonly Outcome[],
@@ -113,14 +145,14 @@ export function applyOutcomes(
   const after = new Map(states);
   for (const { member, state } of outcomes) {
     if (state === undefined) continue;
-    const hidden = state.log ? {} : pick(states.get(member)!, ["first", "log", "commit"]);
-    after.set(member, { ...hidden, ...state });
+    const lastReported = state.log ? {} : pick(states.get(member)!, ["first", "log", "commit"]);
+    after.set(member, { ...lastReported, ...state });
   }
   return after;
 }
 
-/** Finds the message that a delivery names, and says whether it comes in time. */
-class MessageRegister {
+/** Matches each delivery with the message that an earlier step sent, and detects duplicates and delays. */
+class MessageTracker {
   /** The messages that one step has sent with one type on one link, in their order. */
   readonly #batches = new Map<string, SentMessage[]>();
   /** For each link, the step that sent the latest message that has arrived. */
@@ -146,10 +178,10 @@ class MessageRegister {
     step: SavedStep,
     index: number,
     before: ReportedStates,
-  ): Pick<PlacedStep, "delivered" | "arrival"> {
+  ): Pick<AnnotatedStep, "delivered" | "arrival"> {
     const { op, member, message: name } = step;
-    if (op === "restart") this.#latestRestarts.set(member, index);
-    // An adapter that dies may take the answer with it in which it sent the message.
+    if (isRestartOp(op)) this.#latestRestarts.set(member, index);
+    // The message is unknown if the adapter crashed before the response that sent it was recorded.
     const delivered =
       name && this.#batches.get(`${name.cause} ${name.from} ${member} ${name.type}`)?.[name.nth];
     if (delivered === undefined) return { delivered, arrival: undefined };
@@ -166,69 +198,76 @@ class MessageRegister {
   }
 
   /**
-   * A message is late if a later one has overtaken it, or if its receiver has meanwhile restarted or moved on to
-   * a term above the sender's. A lower term alone shows nothing: the prompt answer to a pre-vote may have one.
+   * A message is late if a later one on its link has already arrived, or if its receiver has since restarted
+   * or moved to a higher term than either end had at the time. It is not enough that the sender's term is
+   * lower than the receiver's, because that is normal for a prompt reply to a pre-vote.
    */
   #isLate({ from, to, sendStep, states }: SentMessage, now: ReportedStates): boolean {
-    const overtaker = this.#latestArrivals.get(`${from} ${to}`) ?? -1;
+    const latestArrival = this.#latestArrivals.get(`${from} ${to}`) ?? -1;
     const restart = this.#latestRestarts.get(to) ?? -1;
     const termsThen = [from, to].map((id) => states.get(id)!.term ?? 0);
     return (
-      sendStep < Math.max(overtaker, restart) || (now.get(to)!.term ?? 0) > Math.max(...termsThen)
+      sendStep < Math.max(latestArrival, restart) ||
+      (now.get(to)!.term ?? 0) > Math.max(...termsThen)
     );
   }
 }
 
-/** Notes which messages are lost or delayed. Any other that does not arrive is in flight when the steps end. */
-function settleFates(
+/** Marks messages as lost or delayed. Any other message that never arrives is still in flight at the end. */
+function markUndeliveredMessages(
   run: ShownRun,
-  steps: readonly PlacedStep[],
+  steps: readonly AnnotatedStep[],
   messages: readonly SentMessage[],
 ) {
   const isStream = run.hello.network === "stream";
-  const faults = steps.filter(({ op }) => op === "disconnect" || op === "restart");
-  // The answers of a violating step have had no chance to arrive.
+  const faults = steps.filter(({ op }) => op === "disconnect" || isRestartOp(op));
+  // The messages that the violating step sends have had no chance to arrive.
   const faultsEnd = run.recovery ? run.steps.length : run.steps.length - 1;
-  // A recovery delivers in the order of sending, so whatever it has passed over is lost.
-  const passed =
+  // The liveness check delivers messages in the order of sending, so any that it has skipped are lost.
+  const latestDeliveredSend =
     steps.findLast(({ isRecovery, delivered }) => isRecovery && delivered)?.delivered?.sendStep ??
     -1;
 
   for (const message of messages) {
     const { to, sendStep, deliveries } = message;
     const origin = steps[Math.max(0, sendStep)]!;
-    const meetsFaults = sendStep < faultsEnd;
+    const isSentDuringFaults = sendStep < faultsEnd;
 
-    let end: PlacedStep | undefined;
-    if (deliveries.length === 0) {
-      if (isStream) end = faults.find((step) => step.index > sendStep && breaksLink(step, message));
-      const isForDownMember = !meetsFaults && run.recovery?.down.includes(to);
-      if (isForDownMember || (meetsFaults ? !isStream : sendStep < passed)) end = origin;
-    }
+    const isLostAtOnce = isSentDuringFaults
+      ? !isStream
+      : sendStep < latestDeliveredSend || run.recovery?.down.includes(to);
+    const findDisconnect = () =>
+      isStream
+        ? faults.find((step) => step.index > sendStep && breaksLink(step, message))
+        : undefined;
 
-    if (end !== undefined) {
-      message.loss = end.index;
-      end.lost.push(message);
-    } else if (meetsFaults && (deliveries[0] ?? Infinity) >= run.steps.length) {
+    let lossStep: AnnotatedStep | undefined;
+    if (deliveries.length === 0) lossStep = isLostAtOnce ? origin : findDisconnect();
+
+    if (lossStep !== undefined) {
+      message.loss = lossStep.index;
+      lossStep.lost.push(message);
+    } else if (isSentDuringFaults && (deliveries[0] ?? Infinity) >= run.steps.length) {
       origin.delayed.push(message);
     }
   }
 }
 
-/** The sender, receiver and type of a message, which are all that a sentence says of it. */
-export const labelMessage = ({ from, to, type }: SentMessage): string => `${from} ${to} ${type}`;
+/** Messages with the same key look the same in a sentence, which gives only the sender, receiver and type. */
+export const messageKindKey = ({ from, to, type }: SentMessage): string => `${from} ${to} ${type}`;
 
-function markOlderArrivals(steps: readonly PlacedStep[]): void {
-  const lastWithheld = new Map<string, number>();
+function markOlderArrivals(steps: readonly AnnotatedStep[]): void {
+  const lastUndelivered = new Map<string, number>();
   for (const step of steps) {
     const { delivered, lost, delayed } = step;
-    if (delivered && delivered.sendStep < (lastWithheld.get(labelMessage(delivered)) ?? -1))
+    if (delivered && delivered.sendStep < (lastUndelivered.get(messageKindKey(delivered)) ?? -1))
       step.arrival ??= "older";
-    for (const each of [...lost, ...delayed]) lastWithheld.set(labelMessage(each), each.sendStep);
+    for (const each of [...lost, ...delayed])
+      lastUndelivered.set(messageKindKey(each), each.sendStep);
   }
 }
 
-function breaksLink({ op, member, arg }: PlacedStep, { from, to }: SentMessage): boolean {
-  const ends = op === "restart" ? [member] : [member, arg];
+function breaksLink({ op, member, arg }: AnnotatedStep, { from, to }: SentMessage): boolean {
+  const ends = isRestartOp(op) ? [member] : [member, arg];
   return ends.every((id) => id === from || id === to);
 }

@@ -333,10 +333,10 @@ slowTest("a vote that an upgrade loses is found, shown, replayed and exported", 
   const trace = culprit!.trace!;
   expect(trace.steps.at(-1)!.action).toMatchObject({ kind: "restart", upgrades: true });
   expect(formatCounterexample(trace).join("\n")).toMatch(
-    /start .* old\b[^]*restarts with the new version/,
+    /Initial state[^]*old version[^]*restarts with the new version/,
   );
   expect(formatTraceTitle(trace)).toBe(
-    "Counterexample: the rollout from etcd-3.6 to moved-vote violates VoteOncePerTerm",
+    "Counterexample: the rolling upgrade from etcd-3.6 to moved-vote violates VoteOncePerTerm",
   );
   expect(replay(trace).ok).toBe(true);
   expect(await exportTrace(trace, "log")).toContain("became follower");

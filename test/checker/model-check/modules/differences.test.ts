@@ -22,7 +22,7 @@ test("a counterexample shows an own state that still has its declared value", as
   );
   const trace = traces["TermMonotonic"]!;
   const table = formatCounterexample(trace).join(" ").replaceAll(/\s+/g, " ");
-  expect(table).toContain("own state was {keepsTerm false}");
+  expect(table).toContain("custom state was {keepsTerm false}");
   // A leader that only lowers its term has won no election.
   expect(table).not.toContain("elected");
   expect(replay(trace).ok).toBe(true);

@@ -107,7 +107,7 @@ extendedTest(
       if (trace === undefined) continue;
       found += 1;
       expect(trace.scenarioSettings.appliesLate).toBe(true);
-      expect(formatCounterexample(trace).join(" ")).toMatch(/stops applying.*applied index was/);
+      expect(formatCounterexample(trace).join(" ")).toMatch(/stops applying.*applied +index +was/);
       expect(replay(trace).ok).toBe(true);
     }
     expect(found, "two of three seeds must find it").toBe(2);
@@ -178,7 +178,7 @@ extendedTest("every invariant is evaluated on a counterexample", async () => {
   const { traces } = await run(task);
   expect.assert("ElectionSafety" in traces);
   const text = formatCounterexample(traces["VoteOncePerTerm"]!).join(" ");
-  expect(text).toMatch(/\*  ?vote: none \(base: \w+-\d\)/);
+  expect(text).toMatch(/\* +Differs from the base variant: vote is none \(base: \w+-\d\)/);
   const marks = traces["VoteOncePerTerm"]!.steps.flatMap(({ differs }) => differs ?? []);
   expect(marks).toStrictEqual(["vote"]);
 });

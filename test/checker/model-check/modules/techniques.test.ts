@@ -177,6 +177,8 @@ slowTest(
       return node.own.isWarned ? { ...result, panic: "again" } : update(result, { own: { isWarned: true } })`;
     const file = writeTechnique(body, "etcd-3.6", "{ isWarned: false }");
     const { screen } = await decide(file, writeScenario([{}, {}]), "NoPanic");
-    expect(screen.match(/own state becomes \S+/g)).toEqual(["own state becomes {isWarned}"]);
+    expect(screen.replaceAll(/\s+/g, " ").match(/custom state becomes \S+/g)).toEqual([
+      "custom state becomes {isWarned}",
+    ]);
   },
 );

@@ -83,7 +83,7 @@ extendedTest.for<[string, () => string, string]>([
   expect(trace.steps.map(({ action }) => action.kind)).toContain(kind);
   const table = formatCounterexample(trace).join("\n");
   const isFolded = trace.network.loss > 2;
-  expect(table.split("lost messages:")).toHaveLength(isFolded ? 2 : 1);
+  expect(table.split("Lost messages:")).toHaveLength(isFolded ? 2 : 1);
   if (isFolded) expect(table).not.toContain("misses");
 });
 

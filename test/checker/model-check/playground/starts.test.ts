@@ -82,7 +82,7 @@ test("followers that get the same empty append share one row", () => {
   const rows = summarizeStepRanges(presentBranch(branch).timeline);
   expect(
     rows.map(({ description }) => description).filter((text) => text.includes("empty append")),
-  ).toStrictEqual(["Each of S3, S4 and S5 gets S2's empty append, and commits entry 2."]);
+  ).toStrictEqual(["Each of S3, S4 and S5 receives S2's empty append, and commits entry 2."]);
 });
 
 test("a member that is down is parted too, but cannot heal its links", () => {

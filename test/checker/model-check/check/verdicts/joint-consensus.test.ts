@@ -45,7 +45,7 @@ for (const [variant, changes] of [
     const trace = traces["Running"];
     expect.assert(trace && replay(trace).ok);
     const text = formatCounterexample(trace).join("\n");
-    expect(text).toMatch(/<oov>[^]*<-lv>/);
+    expect(text).toMatch(/voters sn-2, old voters mn-0 mn-1 sn-2[^]*voters sn-2, learners mn-1/);
     const itf = await exportTrace(trace, "itf");
     expect(itf).toMatch(/enterJoint\(remove mn-0, addLearner mn-1/);
     expect(itf).toMatch(/"voters":\["sn-2"\],"learners":\[\],"outgoing":\["mn-0","mn-1","sn-2"\]/);
