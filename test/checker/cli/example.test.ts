@@ -1,12 +1,16 @@
 /** Tests `quorate example`, which copies the shipped examples. */
 
+import { spawnSync } from "node:child_process";
 import { readFileSync, readdirSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 import { expect, test } from "vitest";
 
+import { bundledCliCommand } from "#test/support/processes.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
+import { slowTest } from "#test/support/suite.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
+import { skipOnWindows } from "#test/support/windows.ts";
 import { runQuorate } from "./in-process.ts";
 
 const examples = join(repositoryRoot, "checker/examples");
@@ -41,6 +45,33 @@ test.for(["tie-break", "tie-break.variant.ts", "variants/tie-break"])(
     expect(readdirSync(directory)).toStrictEqual(["priority.variant.ts", "tie-break.variant.ts"]);
   },
 );
+
+test.for([
+  ["kit.py", ["kit.py", "kit_protocol.py"]],
+  ["kit.mts", ["kit-protocol.mts", "kit.mts"]],
+  ["kit.rs", ["kit.rs", "kit/protocol.rs"]],
+  ["model", ["model.mjs", "typescript/kit-protocol.mts", "typescript/kit.mts"]],
+] as const)("%s comes with all files of its kit", async ([name, files], context) => {
+  const directory = createTempDirectory(context);
+  const { out } = await runQuorate("example", name, directory);
+  expect(out.trim().split("\n")).toEqual(
+    expect.arrayContaining(files.map((file) => join(directory, file))),
+  );
+  expect(out).not.toMatch(/raft\.|adapter\.|main\.rs/);
+});
+
+slowTest("a failed write leaves no cut file, so a second try works", async (context) => {
+  skipOnWindows(context, "Windows cannot limit the size of a file");
+  const directory = createTempDirectory(context);
+
+  // The limit is in blocks of 512 bytes. It lets adapter.py through, but not kit.py.
+  const command = [...bundledCliCommand, "example", "python", directory];
+  const { status, stderr } = spawnSync("sh", ["-c", 'ulimit -f 16; exec "$@"', "sh", ...command]);
+  expect([status, String(stderr)]).toStrictEqual([2, expect.stringContaining("cannot write to")]);
+  expect(readdirSync(directory)).toStrictEqual(["adapter.py"]);
+
+  expect((await runQuorate("example", "python", directory)).code).toBe(0);
+});
 
 test("an edited copy stops the command before it writes anything", async (context) => {
   const directory = createTempDirectory(context);
