@@ -97,7 +97,9 @@ function findExample(name: string): string {
   const endsWithName = (path: string): boolean => `/${path}`.endsWith(`/${wanted}`);
   const matches = paths.filter((path) => endsWithName(path) || endsWithName(dropExtensions(path)));
   // "java" means adapters/java, and not adapters/java/src/main/java.
-  const outermost = matches.filter((path) => !matches.some((outer) => path.startsWith(`${outer}/`)));
+  const outermost = matches.filter(
+    (path) => !matches.some((outer) => path.startsWith(`${outer}/`)),
+  );
   if (outermost.length === 1) return outermost[0]!;
   if (outermost.length > 1)
     throw new UsageError(`"${name}" can be ${formatList(outermost, "or")}.`);

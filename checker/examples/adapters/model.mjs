@@ -1,48 +1,43 @@
-// An adapter that needs only Node.js. It hosts any variant of quorate's own model, in place of a library:
-//
-//     npx quorate test -- node model.mjs etcd-3.6
-//     npx quorate test -- node model.mjs my-variant.mjs
-//
-// To test a library in JavaScript, copy this file, keep its last part, and rewrite the class Member.
-
-import { createInterface } from "node:readline";
+/**
+ * An adapter that hosts a variant of quorate's own model, in place of a library:
+ *
+ *     npx quorate test -- node model.mjs etcd-3.6
+ *     npx quorate test -- node model.mjs my-variant.mjs
+ *
+ * This lets the search for real code try a variant, and so the two tools check each other. The model is
+ * a pure function without timers or storage, so this is no typical adapter. To test a library in
+ * JavaScript, start from typescript/adapter.mts instead.
+ */
 
 import { appliedMembership, createCluster, lastEntry, termAt } from "quorate";
 
+import { getSeed, serve } from "./typescript/kit.mts";
+
 const electionTick = 5;
-/** A stalled member gets one of its module's own inputs before every third tick or message, on average. */
+/** A stalled member gets a custom input of its variant before every third tick or message, on average. */
 const commandsPerInput = 3;
 
-/** Answers the commands of the protocol, as objects. It can also be imported. */
-export class Host {
-  clusters = new Map();
+class ModelAdapter {
+  /** The model counts ticks, so their length does not matter. */
+  tickMs = 1;
+  options = ["one-entry-per-append"];
   models = new Map();
 
   constructor(variant) {
     this.variant = variant;
     this.declarations = this.createMembers(["a", "b", "c"])[0].declarations;
     this.hasMembership = this.declarations.hasMembership;
+    this.hello = this.describeCapabilities();
   }
 
-  respond(command) {
-    const { op, cluster, member, arg, seed } = command;
-    if (op === "hello") return this.greet();
-    if (op === "reset") {
-      const oneEntryPerAppend = seed % 2 === 1;
-      this.clusters.set(
-        cluster,
-        new Cluster(this.getModels(member, arg, oneEntryPerAppend), member),
-      );
-      return { note: oneEntryPerAppend ? "one entry in each append" : "appends of any size" };
-    }
-    try {
-      return this.clusters.get(cluster).members[member - 1].respond(command);
-    } catch (error) {
-      return { panic: error.message };
-    }
+  reset({ members, voters, options }) {
+    const oneEntryPerAppend = options.has("one-entry-per-append");
+    const models = this.getModels(members.length, voters.length, oneEntryPerAppend);
+    const cluster = new Cluster(models, members.length);
+    return (host) => cluster.members[host.id - 1].start(host);
   }
 
-  greet() {
+  describeCapabilities() {
     const { unsupported, hasOwnQuorums, hasTiming, losesWrites, notices } = this.declarations;
     const supportsOp = {
       transfer: this.acceptsTransfers(),
@@ -63,13 +58,12 @@ export class Host {
       electionTicks: 4 * electionTick,
       network: unsupported.includes("duplicates") ? "once" : "any",
       ops: Object.keys(supportsOp).filter((op) => supportsOp[op]),
-      clusters: true,
       sizes: this.hasMembership ? null : [3, 3, 3, 5, 4, 2],
       limits: hasOwnQuorums ? ["two-voters", "own-quorums"] : ["two-voters"],
     };
   }
 
-  /** Returns members of the model. Each is a first state, and a pure function for its steps. */
+  /** Returns members of the model. Each has an initial state, and a pure function for its steps. */
   createMembers(names, fields) {
     const cluster = names.map((name) => ({ name, term: 1, log: [] }));
     const scenario = { extends: "bootstrap", electionTick, cluster, ...fields };
@@ -79,7 +73,7 @@ export class Host {
 
   getModels(size, voters, oneEntryPerAppend) {
     return this.models.getOrInsertComputed(`${size} ${voters} ${oneEntryPerAppend}`, () => {
-      // The model has at least two members, so a sole voter gets a spare.
+      // The model has at least two members, so a single voter gets a standby member.
       const names = ["a", "b", "c", "d", "e"].slice(0, Math.max(2, size));
       const membership = {
         voters: names.slice(0, voters),
@@ -111,7 +105,6 @@ export class Host {
 }
 
 class Cluster {
-  messages = [];
   /** The model's entries have no contents. This has the writes up to each entry, by its term and index. */
   writesUpTo = new Map();
   /** The writes for which no leader has appended an entry yet. */
@@ -144,8 +137,7 @@ const applyJobId = 0;
 
 class Member {
   applied = [];
-  /** The writes and reads whose clients wait here. A read has its index once the model has given one. */
-  writes = new Set();
+  /** Maps each waiting read to its read index, which is null until the model has chosen one. */
   reads = new Map();
   isStalled = false;
 
@@ -161,37 +153,36 @@ class Member {
     return this.node.membership ?? appliedMembership(this.node, this.model.rules);
   }
 
-  respond(command) {
-    this.sent = [];
-    this.seed = command.seed;
-    // A step draws its timeouts from this list.
-    this.draws = [1, 7, 49, 343].map(
-      (divisor) => electionTick + (Math.floor(command.seed / divisor) % electionTick),
-    );
-    if (command.op === "tick" || command.op === "deliver") this.takeOwnInput();
-    this.perform(command);
+  start(host) {
+    Object.assign(this, { host, applied: [], reads: new Map() });
+    this.restart();
+    this.endStall();
     this.stepDownIfRemoved();
-    return this.describe();
+    return this;
   }
 
-  pick(choices) {
-    return choices[(this.seed >> 8) % choices.length];
+  tick() {
+    this.takeCustomInput();
+    if (!this.isStalled || this.node.disk) this.reportSnapshots();
+    this.step({ kind: "tick" });
+    this.stepDownIfRemoved();
   }
 
-  perform({ op, arg, body }) {
+  receive(_sender, envelope) {
+    this.takeCustomInput();
+    this.deliver(envelope);
+    this.stepDownIfRemoved();
+  }
+
+  perform(op, arg) {
+    this.runCommand(op, arg);
+    this.stepDownIfRemoved();
+  }
+
+  runCommand(op, arg) {
     switch (op) {
-      case "restart":
-        Object.assign(this, { applied: [], writes: new Set(), reads: new Map() });
-        this.restart();
-        return this.endStall();
-      case "tick":
-        if (!this.isStalled || this.node.disk) this.reportSnapshots();
-        return this.step({ kind: "tick" });
-      case "deliver":
-        return this.deliver(this.cluster.messages[body]);
       case "propose":
         this.cluster.proposed.push(arg);
-        this.writes.add(arg);
         return this.step({ kind: "propose" });
       case "read":
         this.reads.set(String(arg), null);
@@ -223,15 +214,15 @@ class Member {
   }
 
   restart() {
-    this.node = this.pick(this.server.listRestartStates(this.node));
+    this.node = pick(this.server.listRestartStates(this.node));
     this.step({ kind: "restart" });
   }
 
-  /** An input counts as a fault, and must not come during a recovery. No member is stalled then. */
-  takeOwnInput() {
+  /** A custom input counts as a fault, so it must not come in the liveness check, where no member is stalled. */
+  takeCustomInput() {
     const { inputs } = this.model.declarations;
-    if (!this.isStalled || inputs.length === 0 || this.seed % commandsPerInput !== 0) return;
-    const input = this.pick(inputs);
+    if (!this.isStalled || inputs.length === 0 || getSeed() % commandsPerInput !== 0) return;
+    const input = pick(inputs);
     this.note = `last input: ${Object.values(input).join(" ")}`;
     this.step(input);
   }
@@ -243,7 +234,7 @@ class Member {
       if (this.membership.outgoing) return change.kind === "leaveJoint";
       return isWanted(change) || (change.autoLeave && change.changes.every(isWanted));
     });
-    if (changes.length > 0) this.step({ kind: "propose", change: this.pick(changes) });
+    if (changes.length > 0) this.step({ kind: "propose", change: pick(changes) });
   }
 
   stall() {
@@ -280,7 +271,7 @@ class Member {
   }
 
   /** Either the snapshot or its response may have been lost, so by default the seed picks the outcome. */
-  reportSnapshots(isDue = ({ reject }) => reject === (this.seed % 2 === 0)) {
+  reportSnapshots(isDue = ({ reject }) => reject === (getSeed() % 2 === 0)) {
     for (const message of this.server.listSnapshotReports(this.node).filter(isDue))
       this.step({ kind: "deliver", message });
   }
@@ -294,7 +285,7 @@ class Member {
     this.step({ kind: "deliver", message });
   }
 
-  /** etcd's server stops a member that is removed. This one goes on as a follower, like a spare. */
+  /** etcd's server stops a member that is removed. This one goes on as a follower, like a standby member. */
   stepDownIfRemoved() {
     const { node } = this;
     if (node.role !== "leader" || node.disk) return;
@@ -305,13 +296,18 @@ class Member {
   step(input) {
     const before = this.node;
     if (this.isStopped || this.server.awaitsDisk(before)) return;
-    const result = this.model.step({ ...input, draws: this.draws }, before);
+    const result = this.model.step({ ...input, draws: drawTimeouts() }, before);
     if (result.panic) throw new Error(result.panic);
 
     const { node, sent, readStates = [] } = result;
     this.node = node;
-    // The spare of a sole voter is no member of the run.
-    this.sent.push(...sent.filter(({ to }) => to <= this.cluster.size));
+    // The standby member that the model adds to a single voter is not part of the run.
+    for (const message of sent.filter(({ to }) => to <= this.cluster.size))
+      this.host.send(message.to, {
+        type: message.type,
+        note: summarize(message),
+        body: { message },
+      });
     for (const { context, index } of readStates)
       if (this.reads.get(context) === null) this.reads.set(context, index);
     if (node.log !== before.log) {
@@ -326,35 +322,40 @@ class Member {
     const appliedIndex = Math.min(node.applied ?? node.commit, lastEntry(node).index);
     const applied = cluster.listWrites(node, appliedIndex);
     if (applied.length >= this.applied.length) this.applied = applied;
+    this.respondToClients(appliedIndex);
 
-    const reads = [...this.reads].filter(([, index]) => index !== null && index <= appliedIndex);
-    for (const [context] of reads) this.reads.delete(context);
     return {
-      sent: this.sent.map((message) => ({
-        to: message.to,
-        type: message.type,
-        body: cluster.messages.push({ message }) - 1,
-        note: summarize(message),
-      })),
       applied: this.applied,
       leader: node.role === "leader",
       candidate: node.role !== "leader" && node.role !== "follower",
       term: node.term,
       vote: node.vote,
-      acked: this.applied.filter((write) => this.writes.delete(write)),
-      reads: reads.map(([context]) => [Number(context), this.applied.length]),
       voters: membership.voters,
       outgoing: membership.outgoing?.voters,
       learners: membership.learners,
       votersIndex: node.membership ? lastEntry(node).index : appliedIndex,
-      jobs: this.listJobs(),
       stopped: this.isStopped,
       note: this.note,
-      // What a stalled disk has not synced, a restart may rightly lose.
+      // While the disk is stalled, the log has entries that a restart is allowed to lose.
       ...(!node.disk && describeLog(node)),
     };
   }
+
+  respondToClients(appliedIndex) {
+    for (const write of this.applied) this.host.ack(write);
+    for (const [context, readIndex] of this.reads) {
+      if (readIndex === null || readIndex > appliedIndex) continue;
+      this.reads.delete(context);
+      this.host.answerRead(Number(context), this.applied.length);
+    }
+  }
 }
+
+const pick = (choices) => choices[(getSeed() >> 8) % choices.length];
+
+/** Lists the election timeouts that the next step takes, in order, whenever it resets its timer. */
+const drawTimeouts = () =>
+  [1, 7, 49, 343].map((divisor) => electionTick + (Math.floor(getSeed() / divisor) % electionTick));
 
 function describeLog(node) {
   const first = Math.max(1, node.log.base.last);
@@ -369,19 +370,4 @@ function summarize(message) {
   return [...parts, ...(message.reject ? ["rejected"] : [])].join(", ");
 }
 
-// The rest speaks the protocol, and suits any library.
-
-function serve(host) {
-  // Commands arrive in batches, and one write for all of their answers is faster.
-  let answers = "";
-  function flush() {
-    process.stdout.write(answers);
-    answers = "";
-  }
-  createInterface({ input: process.stdin }).on("line", (line) => {
-    if (answers === "") process.nextTick(flush);
-    answers += `${JSON.stringify(host.respond(JSON.parse(line)))}\n`;
-  });
-}
-
-if (import.meta.main) serve(new Host(process.argv[2] ?? "etcd-3.6"));
+await serve(new ModelAdapter(process.argv[2] ?? "etcd-3.6"));

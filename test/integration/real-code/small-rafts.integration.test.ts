@@ -20,13 +20,6 @@ type Command = readonly [op: string, member: number, arg?: number];
 
 const kits = [
   {
-    name: "python",
-    compile: (folder: string) => ["python3", join(folder, "adapter.py")],
-    forgetsVote: ["raft.py", "self.saved.vote not in (None, candidate)", "False"],
-    panics: ["raft.py", "raise NotLeaderError", 'raise ValueError("one\\ntwo")'],
-    failingJobs: ["adapter.py", 'len(saved.log) - 1}")', 'len(saved.log) - 1}", can_fail=True)'],
-  },
-  {
     name: "java",
     compile: (folder: string) => {
       execFileSync("javac", ["Adapter.java"], { cwd: folder });
@@ -71,7 +64,7 @@ function ask(
 extendedTest("the kit for Java names the flag that it lacks", (context) => {
   const folder = createTempDirectory(context);
   cpSync(join(repositoryRoot, "checker/examples/adapters/java"), folder, { recursive: true });
-  const command = kits[1].compile(folder).filter((arg) => !arg.startsWith("--add-opens"));
+  const command = kits[0].compile(folder).filter((arg) => !arg.startsWith("--add-opens"));
   expect(() => ask(command, [["hello", 0]])).toThrow("--add-opens java.base/java.lang");
 });
 

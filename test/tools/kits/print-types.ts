@@ -113,7 +113,6 @@ export function printPython({ enums, structs }: ProtocolTypes): string {
 
   return joinBlocks([
     `"""${notice}."""`,
-    "# ruff: noqa: UP013",
     "from typing import Literal, NotRequired, TypedDict",
     ...enums.map(({ name, description, values }) => [
       comment("# ", description),

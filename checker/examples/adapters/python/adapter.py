@@ -1,34 +1,39 @@
-"""The adapter for raft.py: its storage, its transport and its calls. Yours takes this one's place.
+"""Connects raft.py to quorate: its storage, its transport and its clients' calls.
 
-quorate test -- python3 adapter.py
+To test your own library, keep kit.py and kit_protocol.py, and rewrite this file. Run it with:
+
+    npx quorate test -- python3 adapter.py
 """
 
-from dataclasses import dataclass
-
 import raft
-from kit import Hello, Host, Message, Setup, Start, State, serve
+from kit import File, Hello, Host, Message, Op, Setup, Start, State, serve
 
 type Body = raft.Request | raft.Reply
 
 
-@dataclass
 class Storage:
-    host: Host[Body]
-    disks: dict[int, raft.Saved]
+    """Appends each new state to a simulated file, so the last record is the current state."""
 
-    def load(self) -> raft.Saved:
-        return self.disks[self.host.id]
+    def __init__(self, file: File[raft.Saved]) -> None:
+        self.file = file
+
+    async def load(self) -> raft.Saved:
+        # After a process crash, the file may hold records that were never synced. The member is
+        # about to act on them, so a later power loss must not take them away.
+        await self.file.sync("recovery")
+        records = self.file.read()
+        return records[-1] if records else raft.Saved()
 
     async def save(self, saved: raft.Saved) -> None:
-        await self.host.job("write", f"term {saved.term}, last index {len(saved.log) - 1}")
-        self.disks[self.host.id] = saved
+        self.file.append(saved)
+        await self.file.sync(f"term {saved.term}, last index {len(saved.log) - 1}")
 
 
 class Member:
-    def __init__(self, host: Host[Body], setup: Setup, disks: dict[int, raft.Saved]) -> None:
+    def __init__(self, host: Host[Body], setup: Setup, storage: Storage, saved: raft.Saved) -> None:
         max_entries = 1 if "small-appends" in setup.options else 100
         self.host = host
-        self.node = raft.Node(host.id, setup.voters, Storage(host, disks), self.call, max_entries)
+        self.node = raft.Node(host.id, setup.voters, saved, storage, self.call, max_entries)
         host.spawn(self.node.run())
 
     async def call(self, peer: int, request: raft.Request) -> raft.Reply | None:
@@ -46,7 +51,7 @@ class Member:
         note = f"term {reply.term}, {'accepts' if reply.accepts else 'rejects'}"
         return Message(f"{type(request).__name__}Reply", reply, note)
 
-    async def perform(self, op: str, arg: int) -> None:
+    async def perform(self, op: Op, arg: int) -> None:
         assert op == "propose"
         try:
             await self.node.write(arg)
@@ -79,8 +84,11 @@ def describe_request(request: raft.Request) -> str:
 
 
 def reset(setup: Setup) -> Start[Body]:
-    disks = dict.fromkeys(setup.members, raft.Saved())
-    return lambda host: Member(host, setup, disks)
+    async def start(host: Host[Body]) -> Member:
+        storage = Storage(host.open_file("state"))
+        return Member(host, setup, storage, await storage.load())
+
+    return start
 
 
 if __name__ == "__main__":
@@ -88,7 +96,7 @@ if __name__ == "__main__":
         name="small-raft",
         electionTicks=8,
         network="once",
-        ops=["stall", "finish"],
+        ops=["stall", "finish", "crash", "tornRestart"],
         answers=["propose"],
         deterministic=True,
     )

@@ -1,7 +1,5 @@
 """Code generated from quorate's schema of the adapter protocol. DO NOT EDIT."""
 
-# ruff: noqa: UP013
-
 from typing import Literal, NotRequired, TypedDict
 
 # A command, or a capability that `hello` lists.

@@ -19,7 +19,7 @@ class Entry:
 
 @dataclass(frozen=True)
 class Saved:
-    """What outlasts a crash. The log begins with a placeholder, so that positions are indexes."""
+    """The persistent state. The log begins with a placeholder, so that positions are indexes."""
 
     term: int = 0
     vote: int | None = None
@@ -55,8 +55,8 @@ type Transport = Callable[[int, Request], Awaitable[Reply | None]]
 
 
 class Storage(Protocol):
-    def load(self) -> Saved: ...
-    async def save(self, saved: Saved) -> None: ...
+    async def save(self, saved: Saved) -> None:
+        """Returns once the state is durable."""
 
 
 class NotLeaderError(Exception):
@@ -69,9 +69,15 @@ class LeadershipLostError(Exception):
 
 class Node:
     def __init__(
-        self, id: int, voters: Sequence[int], storage: Storage, call: Transport, max_entries: int
+        self,
+        id: int,
+        voters: Sequence[int],
+        saved: Saved,
+        storage: Storage,
+        call: Transport,
+        max_entries: int,
     ) -> None:
-        self.saved = storage.load()
+        self.saved = saved
         self.role: Literal["follower", "candidate", "leader"] = "follower"
         self.commit = 0
         self._id = id
@@ -84,7 +90,7 @@ class Node:
         self._matched: dict[int, int] = {}
         self._tasks = asyncio.TaskGroup()
         self._heard = asyncio.Event()
-        # Its lock guards the whole state, also while that is being saved.
+        # This condition's lock guards the whole state, even while the state is being saved.
         self._changed = asyncio.Condition()
 
     @property
@@ -93,7 +99,7 @@ class Node:
         return [entry.value for entry in committed if entry.value is not None]
 
     async def run(self) -> None:
-        """Campaigns whenever no leader was heard for an election timeout."""
+        """Starts an election whenever the election timeout passes without word from a leader."""
         async with self._tasks:
             while True:
                 self._heard.clear()
@@ -115,7 +121,7 @@ class Node:
 
     async def receive(self, sender: int, request: Request) -> Reply:
         async with self._changed:
-            await self._observe(request.term)
+            await self._observe_term(request.term)
             if request.term < self.saved.term:
                 accepts = False
             elif isinstance(request, RequestVote):
@@ -140,7 +146,7 @@ class Node:
         if start > len(log) or log[start - 1].term != request.previous_term:
             return False
 
-        # A late request must not cut off the entries that came after its own.
+        # A delayed request must not truncate the entries that a later request has appended.
         end = start + len(request.entries)
         if log[start:end] != request.entries:
             await self._save(replace(self.saved, log=log[:start] + request.entries))
@@ -163,7 +169,7 @@ class Node:
         if (reply := await self._call(peer, request)) is None:
             return
         async with self._changed:
-            await self._observe(reply.term)
+            await self._observe_term(reply.term)
             if reply.accepts and self.role == "candidate" and self.saved.term == request.term:
                 await self._count_vote(peer)
 
@@ -177,12 +183,12 @@ class Node:
         await self._append(Entry(self.saved.term))
 
     async def _replicate(self, peer: int, term: int, next_index: int) -> None:
-        """Keeps one call to a follower under way, for as long as this member leads the term."""
+        """Keeps one call to a follower in flight, for as long as this member leads the term."""
         while request := await self._prepare_append(term, next_index):
             if (reply := await self._call(peer, request)) is None:
                 continue
             async with self._changed:
-                await self._observe(reply.term)
+                await self._observe_term(reply.term)
                 if not self._leads(term):
                     return
                 if reply.accepts:
@@ -203,7 +209,7 @@ class Node:
             return AppendEntries(term, start - 1, log[start - 1].term, entries, self.commit)
 
     async def _wait_for_entry(self, index: int) -> None:
-        """Also returns when a heartbeat is due."""
+        """Waits until the log has an entry at `index`, or a heartbeat is due."""
         with contextlib.suppress(TimeoutError):
             async with asyncio.timeout(HEARTBEAT_SECONDS):
                 await self._changed.wait_for(lambda: index < len(self.saved.log))
@@ -219,7 +225,7 @@ class Node:
             self.commit = max(self.commit, index)
         self._changed.notify_all()
 
-    async def _observe(self, term: int) -> None:
+    async def _observe_term(self, term: int) -> None:
         if term > self.saved.term:
             self.role = "follower"
             await self._save(replace(self.saved, term=term, vote=None))
