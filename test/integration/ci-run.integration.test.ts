@@ -13,7 +13,11 @@ import { createTempDirectory } from "#test/support/temp-directory.ts";
  * The call of npm or npx whose arguments begin with `fails` fails, and that of `hangs` never ends.
  * This returns only when every process has closed its output, so a survivor makes the test hang.
  */
-function runWithStandIns(context: TestContext, { fails = "none", hangs = "none" }) {
+function runWithStandIns(
+  context: TestContext,
+  { fails = "none", hangs = "none" },
+  ...args: string[]
+) {
   const directory = createTempDirectory(context);
   const script = `#!/bin/sh
 case "$*" in
@@ -24,7 +28,7 @@ esac`;
   for (const name of ["npm", "npx", "go", "jq", "apt-get"])
     writeFileSync(join(directory, name), script, { mode: 0o755 });
   const env = { ...process.env, PATH: [directory, process.env["PATH"]].join(delimiter) };
-  const { status, stderr } = spawnSync("bash", [".ci/run"], {
+  const { status, stderr } = spawnSync("bash", [".ci/run", ...args], {
     cwd: repositoryRoot,
     encoding: "utf8",
     env,
@@ -36,6 +40,15 @@ esac`;
 test("passes if every stage does", (context) => {
   expect(runWithStandIns(context, {})).toStrictEqual({ status: 0, lastLine: "" });
 });
+
+test.for(["model-check", "real-code", "analysis"])(
+  "%s runs only that tool's tests",
+  (tool, context) => {
+    expect(runWithStandIns(context, { fails: "test" }, tool).status).toBe(0);
+    const fails = `vitest run --mode slow --bail 1 --no-color /${tool}/`;
+    expect(runWithStandIns(context, { fails }, tool).lastLine).toContain('"tool" failed');
+  },
+);
 
 test.for([
   { fails: "ci", hangs: "test", stage: "install" },
