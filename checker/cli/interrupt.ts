@@ -1,6 +1,11 @@
-/** Lets a command print what it knows after Ctrl-C. At any other time, Ctrl-C simply ends the process. */
+/**
+ * Lets a search report what it has found when it is told to stop: by Ctrl-C, by a CI job that is cancelled
+ * (SIGTERM), or by a terminal that closes (SIGHUP). At any other time, these signals simply end the process.
+ */
 
-const signalNames = ["SIGINT", "SIGTERM"] as const;
+import { isUnderNohup } from "./nohup.ts";
+
+const signalNames = ["SIGINT", "SIGTERM", "SIGHUP"] as const;
 
 /** npm and tsx forward SIGINT, so signals that are this close count as a single Ctrl-C. */
 const repeatedSignalWindowMs = 500;
@@ -13,7 +18,8 @@ export async function runInterruptibly<Value>(
   work: (signal: AbortSignal) => Promise<Value>,
 ): Promise<Value> {
   const interruption = new AbortController();
-  function interrupt(): void {
+  function interrupt(name: NodeJS.Signals): void {
+    if (name === "SIGHUP" && isUnderNohup()) return;
     interruption.abort();
     setTimeout(stopListening, repeatedSignalWindowMs).unref();
   }

@@ -1,11 +1,16 @@
-/** Says what a search of real code has shown, and what the replay of a saved run has. Neither ever says "holds". */
+/**
+ * Decides the verdict of a search of real code (`quorate test`), and of the replay of a saved run.
+ *
+ * Both rest on random testing, so neither ever says "holds". And finding nothing is not always a pass. For
+ * example, a search in which no write was ever applied has tested almost nothing, so its verdict is UNKNOWN.
+ */
 
 import type { StopReason } from "#checker/core/explore/limits.ts";
 import type { Verdict } from "./result.ts";
 
 // A failure
 
-/** How often the steps of a failing run were repeated, and how often that showed the failure again. */
+/** How often a failing run was replayed, and how many of the replays failed in the same way. */
 interface ReplayCounts {
   readonly count: number;
   readonly reproduced: number;
@@ -17,7 +22,7 @@ interface ReplayedFailure {
 
 export const isConfirmed = ({ replays }: ReplayedFailure): boolean => replays.reproduced > 0;
 
-/** A failure that came back only now and then may well stay away ten times. */
+/** A failure that reproduced in under half of its replays could pass ten more by chance. */
 export const isFlaky = ({ replays }: ReplayedFailure): boolean =>
   2 * replays.reproduced < replays.count;
 
@@ -26,7 +31,7 @@ export const decideFailure = (failure: ReplayedFailure): "violated" | "unknown" 
 
 // A search
 
-/** All that these rules know about a search. */
+/** The fields of the report that the verdict depends on. */
 interface SearchSummary {
   readonly failures: readonly unknown[];
   readonly runs: number;
@@ -38,15 +43,15 @@ interface SearchSummary {
   readonly unreachedGoals?: readonly unknown[];
 }
 
-/** Why a search that has found nothing has not shown enough either. */
-type Doubt =
+/** Why a search that has found no violation still cannot pass. */
+type ReasonForUnknown =
   "notBegun" | "endedEarly" | "unreachedGoal" | "noWrite" | "idleRestarts" | "cutRecovery";
 
-export function findReasonForUnknown(search: SearchSummary): Doubt | null {
+export function findReasonForUnknown(search: SearchSummary): ReasonForUnknown | null {
   const { failures, runs, earlyEnd, exercised } = search;
   if (failures.length > 0) return null;
   if (runs === 0) return "notBegun";
-  // A search that the user's own time limit has ended is a smaller sample, but as valid as any other.
+  // Reaching the user's own time limit makes a search shorter, but no less valid.
   if (earlyEnd !== undefined && earlyEnd !== "time") return "endedEarly";
   if (search.unreachedGoals?.length) return "unreachedGoal";
   if (exercised.writes === 0) return "noWrite";
@@ -54,68 +59,72 @@ export function findReasonForUnknown(search: SearchSummary): Doubt | null {
   return search.hasCutRecovery ? "cutRecovery" : null;
 }
 
-/** Returns the verdict on a search as a whole. Each of its failures has one of its own. */
+/** Returns the verdict on a search as a whole. Each of its failures gets a separate verdict. */
 export const decideSearch = (search: SearchSummary): Verdict =>
   findReasonForUnknown(search) === null ? "none found" : "unknown";
 
 // A saved run
 
-/** All that these rules know about a saved failure that its own steps have not shown again. */
-interface Absence {
+/** The evidence about a saved failure whose own steps no longer fail. */
+interface NonReproduction {
   /** The replays from the time when it was found. */
   readonly replays: ReplayCounts;
-  /** Whether the cluster is still stuck, in a way that the user or the adapter excuses. */
-  readonly isExcused: boolean;
-  /** Whether a replay has ended without a judgment of its recovery. */
+  /** True if the cluster is still stuck, in a way that `--skip` or the adapter's `limits` allow. */
+  readonly isExempt: boolean;
+  /** True if a replay gave up its liveness check, because the running members may lack a quorum. */
   readonly isAbandoned: boolean;
-  /** What the search near the saved run has found. */
-  readonly nearby: readonly ReplayedFailure[];
-  /** Whether that search was ended early, or has left a recovery unfinished. */
-  readonly isCutShort: boolean;
-  /** Whether it has put the property to the test. */
+  /** What the search of the run's variations has found. */
+  readonly nearbyFailures: readonly ReplayedFailure[];
+  /** True if that search was stopped early, or left a liveness check unfinished. */
+  readonly isIncomplete: boolean;
+  /** True if that search exercised the property. */
   readonly isChecked: boolean;
-  /** The first step of the replay that went another way, if any did. */
-  readonly detour: Detour | null;
+  /** The first step of the replay that took a different course, if any did. */
+  readonly divergence: Divergence | null;
 }
 
-interface Detour {
-  /** Whether a member has reacted differently, and the run has not merely begun in another way. */
-  readonly isReaction: boolean;
-  /** Whether it is the violating step, so that all that led up to it has happened again. */
-  readonly isLastStep: boolean;
-  /** A fix of what a restart forgets changes every restart. */
-  readonly isRestart: boolean;
-  /** Whether members still react as before in other situations, so that the library now tells this one apart. */
+interface Divergence {
+  /** True if a member responded differently. False if it started differently, or the step was impossible. */
+  readonly isInResponse: boolean;
+  /** True at the step that used to fail. Everything that led up to the bug has then happened again. */
+  readonly isAtLastStep: boolean;
+  /** True at a restart. A fix that stores more state changes every restart, and not just this one. */
+  readonly isAtRestart: boolean;
+  /** True if members still respond as before in other situations, so the library now recognizes this one. */
   readonly isSelective: boolean;
 }
 
-/** A failure is gone only if the replay has reached the situation in which the library used to go wrong. */
-export function judgeNonReproduction(absence: Absence): ReplayOutcome {
-  const { nearby, detour } = absence;
-  if (nearby.length > 0) return nearby.some(isConfirmed) ? "failedNearby" : "suspectedNearby";
-  if (absence.isExcused) return "excused";
-  if (absence.isAbandoned) return "abandoned";
-  if (absence.isCutShort) return "stopped";
-  if (detour !== null && !mayBeTheFix(detour)) return "strayed";
-  if (!absence.isChecked) return "notChecked";
-  return isFlaky(absence) ? "rare" : "gone";
+/** A failure counts as fixed only if the replay reached the situation in which the library used to go wrong. */
+export function judgeNonReproduction(evidence: NonReproduction): ReplayOutcome {
+  const { nearbyFailures, divergence } = evidence;
+  if (nearbyFailures.some(isConfirmed)) return "failedNearby";
+  if (nearbyFailures.length > 0) return "suspectedNearby";
+  if (evidence.isExempt) return "exempt";
+  if (evidence.isAbandoned) return "abandoned";
+  if (evidence.isIncomplete) return "stopped";
+  if (divergence !== null && !mayBeTheFix(divergence)) return "diverged";
+  if (!evidence.isChecked) return "notChecked";
+  return isFlaky(evidence) ? "flaky" : "fixed";
 }
 
-const mayBeTheFix = ({ isReaction, isLastStep, isRestart, isSelective }: Detour): boolean =>
-  isReaction && (isLastStep || isRestart || isSelective);
+const mayBeTheFix = ({
+  isInResponse,
+  isAtLastStep,
+  isAtRestart,
+  isSelective,
+}: Divergence): boolean => isInResponse && (isAtLastStep || isAtRestart || isSelective);
 
 export type ReplayOutcome = keyof typeof replayVerdicts;
 
-/** The verdict for each thing that can become of a saved run. */
 export const replayVerdicts = {
   failed: "violated",
   failedNearby: "violated",
-  gone: "none found",
+  fixed: "none found",
   suspectedNearby: "unknown",
-  strayed: "unknown",
-  rare: "unknown",
+  diverged: "unknown",
+  flaky: "unknown",
   stopped: "unknown",
-  excused: "unknown",
+  exempt: "unknown",
   abandoned: "unknown",
   notChecked: "unknown",
   skipped: "unknown",

@@ -92,10 +92,11 @@ interface QuorateProcess {
 export function spawnQuorate(
   args: readonly string[],
   env: Readonly<Record<string, string>> = {},
+  cwd = repositoryRoot,
 ): QuorateProcess {
   const [node, program] = bundledCliCommand;
   const child = spawn(node, [program, ...args], {
-    cwd: repositoryRoot,
+    cwd,
     stdio: ["ignore", "pipe", "pipe"],
     env: { ...process.env, NO_COLOR: "1", ...env },
   });

@@ -12,7 +12,6 @@ import {
 } from "node:fs";
 import { dirname, join } from "node:path";
 
-import { rejectInputAsOutput } from "#traces/util/files.ts";
 import { describeSystemError } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 
@@ -21,10 +20,9 @@ import { UsageError } from "#traces/util/usage-error.ts";
  * content, and a full disk replaces nothing. Creates the directory if necessary.
  *
  * @param files - The text of each file by its name.
- * @throws UsageError if a file cannot be written, or is an input of the command.
+ * @throws UsageError if a file cannot be written.
  */
 export function writeFilesAtomic(directory: string, files: (readonly [string, string])[]) {
-  for (const [name] of files) rejectInputAsOutput(join(directory, name));
   const temporaries = new Map<string, string>();
   /** The file that is being written, for the error message. */
   let path = directory;

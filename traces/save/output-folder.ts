@@ -18,9 +18,9 @@ import { attempt } from "es-toolkit";
 import { rejectInputAsOutput } from "#traces/util/files.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { createWriteError, ensureDirectory } from "./atomic.ts";
-import { isOwnFile, saveFiles, type FileTexts } from "./save-files.ts";
+import { clearFile, isOwnFile, saveFiles, type FileTexts } from "./save-files.ts";
 
-/** Create it when the command begins. It touches the disk only when it saves. */
+/** Create it when the command begins. It changes nothing on disk until `clear` or `save` is called. */
 export class OutputFolder {
   #path: string;
   readonly #isDefault: boolean;
@@ -44,6 +44,18 @@ export class OutputFolder {
   hasUserFile(isSelected: (name: string) => boolean): boolean {
     const names = [...this.#versions.keys()].filter(isSelected);
     return names.some((name) => !isOwnFile(join(this.#path, name)));
+  }
+
+  /**
+   * Checks that files with these names can be saved later, and removes those of an earlier command.
+   *
+   * @throws UsageError if a file is in the way, or the folder cannot be written.
+   */
+  async clear(names: readonly string[]): Promise<void> {
+    await whileLocked(this.#path, () => {
+      for (const name of names) clearFile(join(this.#path, name));
+      this.#remember(names);
+    });
   }
 
   /**

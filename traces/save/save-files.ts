@@ -1,6 +1,7 @@
 /**
  * Saves and removes files for every command. One rule holds throughout: a file is replaced or removed only
- * if quorate wrote it, nobody has edited it since, and the command has not read it.
+ * if quorate wrote it, nobody has edited it since, and the command has not read it. The only exception is
+ * `extendInputFile`, which keeps all that the file held.
  */
 
 import {
@@ -19,7 +20,7 @@ import { attempt } from "es-toolkit";
 import { isInputFile, rejectInputAsOutput, tryStat } from "#traces/util/files.ts";
 import { describeSystemError } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import { createWriteError, writeFilesAtomic } from "./atomic.ts";
+import { createWriteError, ensureDirectory, writeFilesAtomic } from "./atomic.ts";
 import { isDevice } from "./destination.ts";
 import { addChecksum, judgeOwnership } from "./ownership.ts";
 
@@ -51,12 +52,72 @@ export function saveFile(path: string, text: string): void {
     if (error !== null) throw createWriteError(path, error);
     return;
   }
-  const isLink = tryStat(path) !== null && lstatSync(path).isSymbolicLink();
-  const target = isLink ? realpathSync(path) : path;
+  const target = followLink(path);
   saveFiles(dirname(target), new Map([[basename(target), text]]));
 }
 
-function assertReplaceable(path: string, text: string): void {
+function followLink(path: string): string {
+  const isLink = tryStat(path) !== null && lstatSync(path).isSymbolicLink();
+  return isLink ? realpathSync(path) : path;
+}
+
+/**
+ * Saves a file under a new name, or returns false if that name is taken. If several processes try the same
+ * name at once, only one succeeds.
+ *
+ * @throws UsageError if the file cannot be written.
+ */
+export function saveIfAbsent(path: string, text: string): boolean {
+  // Creating an empty file reserves the name atomically. The full text then replaces it.
+  const [error] = attempt<void, NodeJS.ErrnoException>(() => {
+    ensureDirectory(dirname(path));
+    writeFileSync(path, "", { flag: "wx" });
+  });
+  if (error?.code === "EEXIST") return false;
+  if (error !== null) throw createWriteError(path, error);
+
+  try {
+    saveFile(path, text);
+    return true;
+  } catch (saveError) {
+    rmSync(path, { force: true });
+    throw saveError;
+  }
+}
+
+/**
+ * Replaces a file that the command has read. `text` must contain all of its data, and only add to it.
+ *
+ * @throws UsageError if the file cannot be written.
+ */
+export function extendInputFile(path: string, text: string): void {
+  const target = followLink(path);
+  readWritableFile(target);
+  writeFilesAtomic(dirname(target), [[basename(target), addChecksum(text)]]);
+}
+
+/**
+ * Checks that a command will be able to save a file when it ends, and removes the version of an earlier command.
+ *
+ * @throws UsageError if a file is in the way, or its folder cannot be written.
+ */
+export function clearFile(path: string): void {
+  if (isDevice(path)) return;
+  const target = followLink(path);
+  const [error] = attempt(() => {
+    ensureDirectory(dirname(target));
+    // The trailing "/." makes this fail if the folder is really a file.
+    accessSync(`${dirname(target)}/.`, constants.W_OK);
+  });
+  if (error !== null) throw createWriteError(path, error);
+
+  assertReplaceable(target);
+  // Removing the target would leave the user's link dangling, so we only empty it.
+  if (target === path) removeOwnFile(path);
+  else if (isOwnFile(target)) writeFileSync(target, "");
+}
+
+function assertReplaceable(path: string, text?: string): void {
   const [, stats] = attempt(() => lstatSync(path));
   if (stats === null) return;
   rejectInputAsOutput(path);

@@ -1,4 +1,13 @@
-/** The screen of `quorate replay` with an adapter. Of several saved runs, only the first that fails gets its table. */
+/**
+ * Formats the output of `quorate replay PATH -- COMMAND`. For several saved runs, it looks like this:
+ *
+ *     FAIL  Of 2 saved failures, 1 still reproduces and 1 no longer reproduces.
+ *
+ *     FAIL     fixed/NoPanic.json
+ *              NoPanic: member 1 panicked: no entry. It happened again in 10 of 10 replays.
+ *
+ * Only the first run that fails gets its table, so that a large folder stays readable.
+ */
 
 import type { SavedRun } from "#checker/real-code/failures/saved-run.ts";
 import type { ReplayedRun, ReplayReport } from "#checker/real-code/report/schema.ts";
@@ -7,7 +16,7 @@ import { formatList } from "#traces/util/format.ts";
 import { formatPath, formatSections, formatVerdict, joinParagraphs } from "./layout.ts";
 import { formatRun } from "./test-output.ts";
 
-/** @param runs - The failing run of each result that has one. */
+/** @param runs - For each result, the run that has failed today, if one has. */
 export function formatRunReplayOutput(
   { answer, results }: ReplayReport,
   runs: readonly (SavedRun | undefined)[],
@@ -18,34 +27,38 @@ export function formatRunReplayOutput(
       ...formatDetails(results[0]!, runs[0]),
     ]);
 
-  const first = results.findIndex((result) => result.answer === "fail");
-  return joinParagraphs([
-    formatVerdict(answer, countAnswers(results)),
-    ...results.flatMap((result, i) => [
-      [
-        formatPath(result.answer.toUpperCase(), toPlainLine(result.file)),
-        ...formatSections({ "": [result.reason] }),
-        ...(i === first ? [] : formatSavedPath(result)),
-      ],
-      ...(i === first ? formatDetails(result, runs[i]) : []),
-    ]),
-  ]);
+  const firstFailure = results.findIndex((result) => result.answer === "fail");
+  const paragraphs = results.flatMap((result, i) => {
+    const summary = [
+      formatPath(result.answer.toUpperCase(), toPlainLine(result.file)),
+      ...formatSections({ "": [result.reason] }),
+    ];
+    if (i === firstFailure) return [summary, ...formatDetails(result, runs[i])];
+    return [[...summary, ...formatWrittenFiles(result)]];
+  });
+  return joinParagraphs([formatVerdict(answer, countVerdicts(results)), ...paragraphs]);
 }
 
 const formatDetails = (result: ReplayedRun, run: SavedRun | undefined): string[][] => [
   run ? formatRun(run) : [],
-  [...formatSections({ Differs: result.differences }), ...formatSavedPath(result)],
+  [...formatSections({ Differs: result.differences }), ...formatWrittenFiles(result)],
 ];
 
-const formatSavedPath = ({ savedAs }: ReplayedRun): string[] =>
-  savedAs === undefined ? [] : [formatPath("Saved", toPlainLine(savedAs))];
+const formatWrittenFiles = ({ savedAs, page }: ReplayedRun): string[] => [
+  ...(savedAs === undefined ? [] : [formatPath("Saved", toPlainLine(savedAs))]),
+  ...(page === undefined ? [] : [formatPath("Report", toPlainLine(page))]),
+];
 
-/** For example: "Of 5 saved failures, 1 is still there, 1 is undecided and 3 are gone." */
-function countAnswers(results: readonly ReplayedRun[]): string {
-  const states = { fail: "still there", unknown: "undecided", pass: "gone" };
-  const counts = Object.entries(states).flatMap(([answer, state]) => {
-    const { length } = results.filter((result) => result.answer === answer);
-    return length === 0 ? [] : `${length} ${length === 1 ? "is" : "are"} ${state}`;
+const verdictPhrases = {
+  fail: { singular: "still reproduces", plural: "still reproduce" },
+  unknown: { singular: "is undecided", plural: "are undecided" },
+  pass: { singular: "no longer reproduces", plural: "no longer reproduce" },
+};
+
+function countVerdicts(results: readonly ReplayedRun[]): string {
+  const counts = Object.entries(verdictPhrases).flatMap(([verdict, { singular, plural }]) => {
+    const count = results.filter(({ answer }) => answer === verdict).length;
+    return count === 0 ? [] : `${count} ${count === 1 ? singular : plural}`;
   });
   return `Of ${results.length} saved failures, ${formatList(counts)}.`;
 }

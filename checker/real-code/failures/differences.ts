@@ -1,31 +1,35 @@
 /**
- * Finds where two runs of the same steps differ. The bodies and the order of messages do not count, since a
- * library's threads can change those from one run to the next.
+ * Finds the first difference between two runs of the same steps, and describes it. For example:
+ *
+ *     member 1 sends nothing instead of Granted to 3
+ *
+ * Between two builds, this shows where a fix takes effect. Within one build, it shows that the adapter is not
+ * deterministic. We ignore the bodies and the order of messages, since a library's threads can change those.
  */
 
-import { isEqual } from "es-toolkit";
+import { isEqual, maxBy } from "es-toolkit";
 
 import { toPlainLine } from "#traces/util/escape.ts";
 import { formatList } from "#traces/util/format.ts";
 import type { Outcome, RunRecord, SavedState, SavedStep } from "./saved-run.ts";
 
-/** What one member did in one step. */
+/** What one member did in one step, with its full state before and after. */
 export interface StepResponse extends Outcome {
-  /** It is undefined for the first start. */
+  /** Undefined for the member's first start. */
   readonly step: SavedStep | undefined;
   readonly before: SavedState | undefined;
   readonly after: SavedState;
 }
 
 export interface RunDifference {
-  /** The position of the step among those of the first run, from 1. It is 0 for the start. */
+  /** The position of the step in the first run, counted from 1. It is 0 for the start of the members. */
   readonly step: number;
-  /** What the first run did there. It is undefined if the second could not take the step. */
-  readonly reaction?: StepResponse;
+  /** What the first run did there. Undefined if the second run could not take the step at all. */
+  readonly response?: StepResponse;
   readonly text: string;
 }
 
-/** Returns the reactions of the start, and then those of each step. One that ended in a panic has none. */
+/** Returns one list for the start of the members, and then one for each step. That of a panic is empty. */
 export function listStepResponses({ start, steps }: RunRecord): StepResponse[][] {
   const states = new Map<number, SavedState>();
   return [undefined, ...steps].map((step) =>
@@ -38,7 +42,6 @@ export function listStepResponses({ start, steps }: RunRecord): StepResponse[][]
   );
 }
 
-/** Returns the first place where a replay differs from a run, or null. */
 export const findDifference = (first: RunRecord, second: RunRecord): RunDifference | null =>
   compareRuns(first, second, (a, b) => compareMembers(a, b) ?? compareClients(a, b));
 
@@ -46,54 +49,62 @@ export const findDifference = (first: RunRecord, second: RunRecord): RunDifferen
 export const findDivergence = (first: RunRecord, second: RunRecord): RunDifference | null =>
   compareRuns(first, second, compareMembers);
 
+/**
+ * Selects the result of the replay that matched the original for longest, which is null if one matched fully.
+ * In a library with threads, some replays may differ by chance.
+ */
+export const selectLatest = (
+  differences: readonly (RunDifference | null)[],
+): RunDifference | null => maxBy(differences, (difference) => difference?.step ?? Infinity) ?? null;
+
 function compareRuns(
   first: RunRecord,
   second: RunRecord,
-  compare: (then: StepResponse, now: StepResponse) => string | null,
+  compare: (original: StepResponse, replay: StepResponse) => string | null,
 ): RunDifference | null {
-  const repeated = new Map(
-    listStepResponses(second).map((reactions, i) => [second.steps[i - 1]?.id, reactions]),
+  const secondByStepId = new Map(
+    listStepResponses(second).map((responses, i) => [second.steps[i - 1]?.id, responses]),
   );
-  for (const [position, reactions] of listStepResponses(first).entries()) {
+  for (const [position, responses] of listStepResponses(first).entries()) {
     const step = first.steps[position - 1];
-    const others = repeated.get(step?.id);
-    if (others === undefined) return { step: position, text: describeOmission(step!) };
+    const others = secondByStepId.get(step?.id);
+    if (others === undefined) return { step: position, text: describeImpossibleStep(step!) };
 
-    for (const reaction of reactions) {
-      const other = others.find(({ member }) => member === reaction.member);
-      const text = other && compare(reaction, other);
-      if (text) return { step: position, reaction, text: toPlainLine(text) };
+    for (const response of responses) {
+      const other = others.find(({ member }) => member === response.member);
+      const text = other && compare(response, other);
+      if (text) return { step: position, response, text: toPlainLine(text) };
     }
   }
   return null;
 }
 
-function describeOmission({ op, member, message, job }: SavedStep): string {
+function describeImpossibleStep({ op, member, message, job }: SavedStep): string {
   if (message) return `no ${toPlainLine(message.type)} from member ${message.from} can arrive`;
   return job ? `member ${member} has no such ${job.kind} pending` : `"${op}" is not possible`;
 }
 
-/** An adapter may report more today than it did then. */
-function compareMembers(then: StepResponse, now: StepResponse): string | null {
-  const [sentThen, sentNow] = [describeSent(then), describeSent(now)];
-  if (sentThen !== sentNow) return `member ${then.member} sends ${sentNow} instead of ${sentThen}`;
-  return compareFields(then.member, toComparable(then.after), toComparable(now.after));
+function compareMembers(original: StepResponse, replay: StepResponse): string | null {
+  const [originalSent, replaySent] = [describeSent(original), describeSent(replay)];
+  if (originalSent !== replaySent)
+    return `member ${original.member} sends ${replaySent} instead of ${originalSent}`;
+  return compareFields(original.member, toComparable(original.after), toComparable(replay.after));
 }
 
-function compareClients(then: StepResponse, now: StepResponse): string | null {
+function compareClients(original: StepResponse, replay: StepResponse): string | null {
   const listEvents = ({ acked = [], refused = [], reads = [] }: StepResponse) => ({
     acked: acked.toSorted(),
     refused: refused.toSorted(),
     reads: reads.map((read) => read.join(":")).sort(),
   });
-  return compareFields(then.member, listEvents(then), listEvents(now));
+  return compareFields(original.member, listEvents(original), listEvents(replay));
 }
 
 /** For example: "Vote to 1 and 3, and Stale to 2". */
 function describeSent({ sent = [] }: StepResponse): string {
   const kinds = Array.from(
     Map.groupBy(sent, ({ type }) => type),
-    ([type, own]) => `${type} to ${formatList(own.map(({ to }) => String(to)).sort())}`,
+    ([type, messages]) => `${type} to ${formatList(messages.map(({ to }) => String(to)).sort())}`,
   );
   return kinds.sort().join(", and ") || "nothing";
 }
@@ -106,15 +117,16 @@ const toComparable = ({ note, voters, outgoing, learners, jobs, ...state }: Save
   jobs: jobs?.map(({ kind }) => kind),
 });
 
+/** Compares only the fields of the first run, because an adapter may have learned to report more since. */
 function compareFields(
   member: number,
-  then: Readonly<Record<string, unknown>>,
-  now: Readonly<Record<string, unknown>>,
+  original: Readonly<Record<string, unknown>>,
+  replay: Readonly<Record<string, unknown>>,
 ): string | null {
-  const name = Object.keys(then).find(
-    (each) => then[each] !== undefined && !isEqual(then[each], now[each]),
+  const name = Object.keys(original).find(
+    (each) => original[each] !== undefined && !isEqual(original[each], replay[each]),
   );
   if (name === undefined) return null;
-  if (now[name] === undefined) return `member ${member} does not report "${name}"`;
-  return `at member ${member}, "${name}" is ${JSON.stringify(now[name])} instead of ${JSON.stringify(then[name])}`;
+  if (replay[name] === undefined) return `member ${member} does not report "${name}"`;
+  return `at member ${member}, "${name}" is ${JSON.stringify(replay[name])} instead of ${JSON.stringify(original[name])}`;
 }

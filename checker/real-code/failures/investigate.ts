@@ -1,8 +1,13 @@
 /**
- * Confirms a failure, shrinks it, and counts how often it comes back. Each stage has new processes, so nothing
- * that an earlier run has left in the adapter can pass for a flaw of the library.
+ * Turns a failing run of the search into a failure that we can report. That takes three steps:
+ *
+ * 1. Confirm it, by replaying it in a new process. The search reuses its processes for thousands of runs,
+ *    so the cause could be state that an earlier run left in the adapter.
+ * 2. Shrink it.
+ * 3. Replay the shrunk run up to ten times in another new process, to see whether it is flaky.
  */
 
+import { AdapterPool } from "#checker/real-code/protocol/pool.ts";
 import type { Hello } from "#checker/real-code/protocol/schema.ts";
 import type { RunViolation } from "#checker/real-code/run/properties.ts";
 import type { Run } from "#checker/real-code/run/run.ts";
@@ -14,139 +19,163 @@ import { Replayer, type ReplayOptions } from "./replayer.ts";
 import { shrinkRun } from "./shrink.ts";
 
 export interface Failure {
-  /** The shortest run that is known to show it. */
+  /** The shortest run that is known to show the failure. */
   run: Run;
-  /** How often the steps of that run were repeated, and how often that showed the failure again. */
+  /** How often that run was replayed, and how many of the replays failed in the same way. */
   replays: { count: number; reproduced: number };
-  /** Whether shrinking has come to its own end, and not to a limit. */
+  /** False until shrinking has finished without reaching a limit. */
   isShrunk: boolean;
-  /** The number of the search's runs that ended in it. */
+  /** How many runs of the search ended in this failure. */
   runs: number;
-  /** The number of steps that the search had taken when the first did. */
+  /** How many steps the search had taken when it found the first of them. */
   readonly foundAfter: number;
 }
 
 export const violationOf = ({ run }: Failure): RunViolation => run.violation!;
 
-/**
- * How many of the longest election timeouts a recovery gets. The search only suspects a cluster that is stuck
- * for 30, because split votes can take that long by chance. It is a failure once 300 were not enough.
- */
-export const livenessTimeouts = { search: 30, full: 300 };
-
-/** Shrinking first saves time by giving up sooner. Only if that ends in a mere delay does it wait for longer. */
-const shrinkingPatiences = [10, livenessTimeouts.search];
-
-const maxReplays = 10;
-/** Replays that cost more than this, in commands, end as soon as the failure has come back. */
-const maxReplayCost = 20_000;
-
-/** Shrinking waits for a hang only briefly. The replays of its result wait for the full time. */
-const hastyFraction = 0.1;
-
 export interface InvestigationOptions extends ReplayOptions {
+  /** The numbers of voters that a shrunk cluster may have. */
   readonly sizes: readonly number[];
 }
 
-/** The many ticks of a stuck cluster can leave together. A death could then not be blamed on its step. */
-export const maySendAhead = ({ clusters, deterministic }: Hello): boolean =>
-  clusters === true && deterministic === true;
+/**
+ * How long the liveness check waits, in multiples of the longest election timeout. Split votes can delay a
+ * correct cluster for 30 by chance, so a run that exceeds those is replayed with 300 before it counts.
+ */
+export const livenessTimeouts = { search: 30, full: 300 };
 
-/** A process that dies ends all of its runs, and may have died of what earlier ones left. So a death is repeated alone. */
-export function adaptOptions<Options extends ReplayOptions>(
-  options: Options,
-  { death, isStuck }: RunViolation,
-  isHasty = false,
-): Options {
-  if (isStuck) return { ...options, sendsAhead: maySendAhead(options.hello) };
-  if (death === undefined) return options;
-  const maxCallMs = options.maxCallMs * (isHasty && death.isHang ? hastyFraction : 1);
-  return { ...options, lanes: 1, isEachAlone: true, maxCallMs };
-}
+/** Shrinking is faster with a short wait. If the result then turns out to be merely slow, we try the next. */
+const shrinkingLivenessTimeouts = [10, livenessTimeouts.search];
+
+/** While shrinking a hang, we wait only this share of the time limit. The final replays wait in full. */
+const shortHangShare = 0.1;
+
+const defaultMaxReplays = 10;
+/** Once replays have cost this many commands, one that fails is enough. */
+const maxReplayCost = 20_000;
+/** After this many commands, we give up confirming a failure whose replays all take the same course. */
+const maxConfirmationCost = 100_000;
 
 /**
- * Improves a failure in place, so that it stays valid if a limit ends the work.
+ * Updates `failure` in place, so that it keeps the best run so far if a limit interrupts the work.
  *
- * @throws LimitReachedError, or UsageError if an answer is wrong.
+ * @throws LimitReachedError, or UsageError if a response is invalid.
  */
 export async function investigate(failure: Failure, options: InvestigationOptions): Promise<void> {
   const original = failure.run;
   const violation = violationOf(failure);
-  const { limits } = options;
+  // A JVM takes seconds to start, so the first two steps share a process, unless the failure kills it.
+  await using pool = new AdapterPool(options);
+  const shared = { ...options, pool: violation.death ? undefined : pool };
 
-  limits.progress.note(`repeating ${violation.property}`);
-  let isFlaky = false;
-  // Of a failure that is confirmed, a replay only has to show whether the steps go the same way.
-  const wasConfirmed = isConfirmed(failure);
-  const first = wasConfirmed ? { ...options, livenessTimeouts: 1 } : options;
-  await reproduceRun(original.schedule, adaptOptions(first, violation), (run, replayer) => {
-    isFlaky ||= findDifference(recordRun(original), recordRun(run)) !== null;
-    if (!wasConfirmed) countReplay(failure, run);
-    return isConfirmed(failure) || (replayer.cost > 5 * maxReplayCost && !isFlaky);
-  });
+  const isFlaky = await confirm(failure, shared);
   if (!isConfirmed(failure)) return;
 
-  for (const shortPatience of violation.isStuck ? shrinkingPatiences : [livenessTimeouts.full]) {
-    // If time is short, half of it is kept for the replays and for other failures.
-    const hasty = { ...options, livenessTimeouts: shortPatience, limits: limits.share(0.5) };
-    const small = await Replayer.use(adaptOptions(hasty, violation, true), (replayer) =>
-      shrinkRun(original, replayer, {
-        sizes: options.sizes,
-        isFlaky: isFlaky || failure.replays.reproduced < failure.replays.count,
-        onProgress: (steps) =>
-          limits.progress.note(`shrinking ${violation.property}: ${steps} steps`),
-      }),
+  for (const timeouts of violation.isStuck ? shrinkingLivenessTimeouts : [livenessTimeouts.full]) {
+    // Keep half of the remaining time for the final replays and for other failures.
+    const quick = { ...shared, livenessTimeouts: timeouts, limits: options.limits.share(0.5) };
+    const shrunk = await Replayer.use(
+      adaptOptions(quick, violation, { waitsBriefly: true }),
+      (replayer) =>
+        shrinkRun(original, replayer, {
+          sizes: options.sizes,
+          isFlaky,
+          onProgress: (steps) =>
+            options.limits.progress.note(`shrinking ${violation.property}: ${steps} steps`),
+        }),
     );
-    if (await adoptIfRepeatable(failure, small, options)) return;
+    await pool.stop();
+    if (await adoptIfReproducible(failure, shrunk, options)) return;
   }
 }
 
-function countReplay({ replays, run: original }: Failure, run: Run): void {
-  replays.count += 1;
-  if (run.violation?.key === original.violation!.key) replays.reproduced += 1;
+/** Replays the run until it fails again. Returns whether the adapter behaved nondeterministically. */
+async function confirm(failure: Failure, options: ReplayOptions): Promise<boolean> {
+  const { run: original, replays } = failure;
+  const violation = violationOf(failure);
+  options.limits.progress.note(`confirming ${violation.property}`);
+
+  // If the failure is already confirmed, we only compare the steps, and need not wait for the liveness check.
+  const wasConfirmed = isConfirmed(failure);
+  const replayOptions = wasConfirmed ? { ...options, livenessTimeouts: 1 } : options;
+  let hasDiffered = false;
+  await replayRepeatedly(
+    original.schedule,
+    adaptOptions(replayOptions, violation),
+    (run, replayer) => {
+      hasDiffered ||= findDifference(recordRun(original), recordRun(run)) !== null;
+      if (!wasConfirmed) countReplay(replays, run, violation);
+      return isConfirmed(failure) || (replayer.cost > maxConfirmationCost && !hasDiffered);
+    },
+  );
+  return hasDiffered || replays.reproduced < replays.count;
 }
 
-/** Replays a shrunk run, and makes it the failure's own as soon as it has failed again. */
-async function adoptIfRepeatable(
+/** Replays the shrunk run with the full time limits. If it fails again, it replaces the failure's run. */
+async function adoptIfReproducible(
   failure: Failure,
-  { run: small, isComplete }: { run: Run; isComplete: boolean },
+  { run: shrunk, isComplete }: { run: Run; isComplete: boolean },
   options: ReplayOptions,
 ): Promise<boolean> {
   const violation = violationOf(failure);
-  // A run that was fully shrunk before stays so, unless this attempt has shown otherwise.
-  const isShrunk =
-    isComplete ||
-    (failure.isShrunk && small.schedule.steps.length === failure.run.schedule.steps.length);
-  const candidate = { ...failure, replays: { count: 0, reproduced: 0 } };
+  const hasSameLength = shrunk.schedule.steps.length === failure.run.schedule.steps.length;
+  // `replay --shrink` may run out of time on a run that was fully shrunk when it was saved.
+  const isShrunk = isComplete || (failure.isShrunk && hasSameLength);
 
-  // The candidate was found by a replay, unless that gave up early. So it is kept even if Ctrl-C ends the work now.
-  const wasJudged = !violation.isStuck && !violation.death?.isHang;
-  if (small !== failure.run && wasJudged && options.limits.isReached())
-    Object.assign(failure, { run: small, replays: { count: 1, reproduced: 1 }, isShrunk });
+  // If no time is left for replays, the shrinker's own replay counts, unless it used a shortened wait.
+  const usedShortWait = violation.isStuck || violation.death?.isHang;
+  if (shrunk !== failure.run && !usedShortWait && options.limits.isReached())
+    Object.assign(failure, { run: shrunk, replays: { count: 1, reproduced: 1 }, isShrunk });
 
-  await reproduceRun(small.schedule, adaptOptions(options, violation), (run, replayer) => {
-    countReplay(candidate, run);
-    if (run.violation?.key === violation.key)
-      Object.assign(failure, { run, replays: candidate.replays, isShrunk });
-    return hasEnoughReplays(candidate.replays, replayer);
+  const replays = { count: 0, reproduced: 0 };
+  await replayRepeatedly(shrunk.schedule, adaptOptions(options, violation), (run, replayer) => {
+    countReplay(replays, run, violation);
+    if (run.violation?.key === violation.key) Object.assign(failure, { run, replays, isShrunk });
+    return replays.reproduced > 0 && areReplaysExpensive(replayer);
   });
-  return isConfirmed(candidate);
+  return replays.reproduced > 0;
 }
 
-export const hasEnoughReplays = ({ reproduced }: Failure["replays"], { cost }: Replayer): boolean =>
-  reproduced > 0 && cost > maxReplayCost;
+function countReplay(replays: Failure["replays"], run: Run, expected: RunViolation): void {
+  replays.count += 1;
+  if (run.violation?.key === expected.key) replays.reproduced += 1;
+}
 
-/** Repeats a schedule up to ten times, until `isDone` says that a run has shown enough. */
-export function reproduceRun(
+export const areReplaysExpensive = ({ cost }: Replayer): boolean => cost > maxReplayCost;
+
+/** Replays a schedule until `isDone` returns true for a run, or `maxReplays` is reached. */
+export function replayRepeatedly(
   schedule: Schedule,
   options: ReplayOptions,
   isDone: (run: Run, replayer: Replayer) => boolean,
+  maxReplays = defaultMaxReplays,
 ): Promise<void> {
   return Replayer.use(options, async (replayer) => {
     for (let i = 0; i < maxReplays; i += 1) {
       const [run] = await replayer.replay([schedule]);
       if (isDone(run!, replayer)) return;
-      if (options.isEachAlone) await replayer.renew();
+      if (options.isolatesReplays) await replayer.stopProcesses();
     }
   });
 }
+
+/** Adjusts the options of a replay to the kind of violation that it should reproduce. */
+export function adaptOptions(
+  options: ReplayOptions,
+  { death, isStuck }: RunViolation,
+  { waitsBriefly = false } = {},
+): ReplayOptions {
+  if (isStuck) return { ...options, sendsAhead: maySendAhead(options.hello) };
+  if (death === undefined) return options;
+
+  // A process that dies ends all of its runs, and an earlier run may be the cause. So replay it alone.
+  const maxCallMs = options.maxCallMs * (waitsBriefly && death.isHang ? shortHangShare : 1);
+  return { ...options, lanes: 1, isolatesReplays: true, maxCallMs };
+}
+
+/**
+ * Tests whether we may send commands without waiting for each response. That speeds up the thousands of
+ * ticks of a stuck cluster. But if the process dies, we cannot tell which command killed it.
+ */
+export const maySendAhead = ({ clusters, deterministic }: Hello): boolean =>
+  clusters === true && deterministic === true;

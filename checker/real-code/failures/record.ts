@@ -1,4 +1,10 @@
-/** Turns a run into plain data. */
+/**
+ * Turns a run in memory into the plain data of saved-run.ts.
+ *
+ * A run keeps one observation for each command, but one step can send many commands. For example, the step
+ * "timeout" ticks a member until it starts an election. A record merges those into one outcome per member,
+ * and omits whatever did not change, so that a saved run stays short enough to read and to commit.
+ */
 
 import { clamp, groupBy, isEqual, omitBy, pick, sortBy } from "es-toolkit";
 
@@ -9,9 +15,9 @@ import type { Step } from "#checker/real-code/run/schedule.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
 import type { Outcome, RunRecord, SavedRecovery, SavedState, SavedStep } from "./saved-run.ts";
 
-/** A cluster that is stuck takes thousands of steps, which soon repeat. */
+/** A stuck cluster takes thousands of steps that soon repeat, so we save only the first of a liveness check. */
 const maxRecoverySteps = { stuck: 300, finished: 3000 };
-/** A library with long timeouts spends its first hundreds of steps on ticks, so these are kept too. */
+/** With long timeouts, the first few hundred steps are all ticks. So we continue up to this many deliveries. */
 const minRecoveryDeliveries = 100;
 
 export function recordRun(run: Run): RunRecord {
@@ -21,7 +27,7 @@ export function recordRun(run: Run): RunRecord {
     part.map((step) => recordStep(step, observations.get(step.id) ?? [], run));
 
   const record = {
-    setup: dropAbsent({ ...setup, note: run.optionsNote }),
+    setup: omitUndefined({ ...setup, note: run.optionsNote }),
     start: listOutcomes(observations.get(0) ?? []),
     steps: recordSteps(steps),
   };
@@ -32,13 +38,13 @@ export function recordRun(run: Run): RunRecord {
 function recordStep(step: Step, observations: readonly Observation[], run: Run): SavedStep {
   const { id, op, member, seed, arg, job, message: name } = step;
   const outcomes = listOutcomes(observations);
-  if (name === undefined) return dropAbsent({ id, op, member, seed, arg, job, outcomes });
+  if (name === undefined) return omitUndefined({ id, op, member, seed, arg, job, outcomes });
 
-  // A delivery that ends in a panic has no observation. If the adapter has died, its cause may have none either.
+  // A delivery that ends in a panic has no observation, so we look its message up in the network.
   const delivered =
     observations[0]?.delivered ??
     run.network.sent.find((each) => each.to === member && isEqual(nameOf(each), name));
-  const message = dropAbsent({ ...name, note: delivered && noteOf(delivered) });
+  const message = omitUndefined({ ...name, note: delivered && noteOf(delivered) });
   return { id, op, member, seed, arg, message, outcomes };
 }
 
@@ -47,23 +53,25 @@ const nameOf = (message: RunMessage) => pick(message, ["from", "type", "cause", 
 const noteOf = ({ note }: Pick<RunMessage, "note">): string | undefined =>
   note ? toPlainLine(note) : undefined;
 
-/** Merges the answers that each member gave within one step. */
+/** Merges the responses that each member gave within one step. */
 function listOutcomes(observations: readonly Observation[]): Outcome[] {
   return Array.from(
     Map.groupBy(observations, ({ member }) => member),
-    ([member, own]) => {
-      const { after } = own.at(-1)!;
-      const sent = own.flatMap((each) => each.sent);
+    ([member, responses]) => {
+      const { after } = responses.at(-1)!;
+      const sent = responses.flatMap((each) => each.sent);
       const events = {
-        sent: sent.map((each) => dropAbsent({ to: each.to, type: each.type, note: noteOf(each) })),
-        acked: own.flatMap(({ clientEvents }) => clientEvents.acked ?? []),
-        refused: own.flatMap(({ clientEvents }) => clientEvents.refused ?? []),
-        unknown: own.flatMap(({ clientEvents }) => clientEvents.unknown ?? []),
-        reads: own.flatMap(({ clientEvents }) => clientEvents.reads ?? []),
+        sent: sent.map((each) =>
+          omitUndefined({ to: each.to, type: each.type, note: noteOf(each) }),
+        ),
+        acked: responses.flatMap(({ clientEvents }) => clientEvents.acked ?? []),
+        refused: responses.flatMap(({ clientEvents }) => clientEvents.refused ?? []),
+        unknown: responses.flatMap(({ clientEvents }) => clientEvents.unknown ?? []),
+        reads: responses.flatMap(({ clientEvents }) => clientEvents.reads ?? []),
       };
-      return dropAbsent({
+      return omitUndefined({
         member,
-        state: after === own[0]!.before ? undefined : recordState(after),
+        state: after === responses[0]!.before ? undefined : recordState(after),
         ...omitBy(events, ({ length }) => length === 0),
       });
     },
@@ -72,9 +80,9 @@ function listOutcomes(observations: readonly Observation[]): Outcome[] {
 
 function recordState(state: MemberState): SavedState {
   const jobs = state.jobs.map((job) =>
-    dropAbsent({ ...pick(job, ["kind", "cause", "nth"]), note: noteOf(job) }),
+    omitUndefined({ ...pick(job, ["kind", "cause", "nth"]), note: noteOf(job) }),
   );
-  return dropAbsent({
+  return omitUndefined({
     leader: state.isLeader,
     ...pick(state, ["applied", "term"]),
     first: state.log?.first,
@@ -94,9 +102,9 @@ function recordRecovery(
 ): SavedRecovery {
   const steps = run.steps.slice(start);
   const deliveries = steps.flatMap(({ op }, i) => (op === "deliver" ? i + 1 : []));
-  const needed = deliveries.slice(0, minRecoveryDeliveries).at(-1) ?? 0;
+  const stepsForDeliveries = deliveries.slice(0, minRecoveryDeliveries).at(-1) ?? 0;
   const { stuck, finished } = maxRecoverySteps;
-  const kept = run.violation!.isStuck ? clamp(needed, stuck, finished) : finished;
+  const kept = run.violation!.isStuck ? clamp(stepsForDeliveries, stuck, finished) : finished;
   return {
     ...plan,
     steps: recordSteps(steps.slice(0, kept)),
@@ -107,22 +115,24 @@ function recordRecovery(
   };
 }
 
+/** Counts the messages of the last election timeout, which show what a stuck cluster keeps repeating. */
 function countLastMessages(run: Run, steps: readonly Step[]): SavedRecovery["lastMessages"] {
   const ticks = steps.filter(({ op }) => op === "tick");
-  const ownTicks = ticks.filter(({ member }) => member === ticks.at(-1)!.member);
-  const since = ownTicks.at(-run.options.hello.electionTicks - 1)?.id ?? 0;
+  const ticksOfOneMember = ticks.filter(({ member }) => member === ticks.at(-1)!.member);
+  const firstStepId = ticksOfOneMember.at(-run.options.hello.electionTicks - 1)?.id ?? 0;
 
-  const recent = run.network.sent.filter(({ cause }) => cause > since);
+  const recent = run.network.sent.filter(({ cause }) => cause > firstStepId);
   const kinds = Object.values(groupBy(recent, ({ from, to, type }) => `${from} ${to} ${type}`));
   const counts = kinds.map((messages) => {
     const last = messages.at(-1)!;
     const fields = pick(last, ["from", "to", "type"]);
-    return dropAbsent({ ...fields, note: noteOf(last), count: messages.length });
+    return omitUndefined({ ...fields, note: noteOf(last), count: messages.length });
   });
   return sortBy(counts, ["from", "to"]);
 }
 
-type Present<Fields> = {
+/** Makes each field that can be undefined optional instead. */
+type WithoutUndefined<Fields> = {
   [Name in keyof Fields as undefined extends Fields[Name] ? never : Name]: Fields[Name];
 } & {
   [Name in keyof Fields as undefined extends Fields[Name] ? Name : never]?: Exclude<
@@ -131,5 +141,5 @@ type Present<Fields> = {
   >;
 };
 
-const dropAbsent = <Fields extends object>(fields: Fields): Present<Fields> =>
-  omitBy(fields, (value) => value === undefined) as unknown as Present<Fields>;
+const omitUndefined = <Fields extends object>(fields: Fields): WithoutUndefined<Fields> =>
+  omitBy(fields, (value) => value === undefined) as unknown as WithoutUndefined<Fields>;

@@ -1,4 +1,9 @@
-/** Repeats schedules in new processes of an adapter, several at a time if it can. */
+/**
+ * Replays schedules in an adapter, several at a time if the adapter can host several clusters.
+ *
+ * It also adds up what the replays cost. Callers limit their work by that cost and not by the clock, so
+ * that a failure shrinks to the same run on every machine.
+ */
 
 import { AdapterPool, type AdapterOptions } from "#checker/real-code/protocol/pool.ts";
 import { ExitAfterPanic } from "#checker/real-code/protocol/process.ts";
@@ -8,17 +13,18 @@ import type { Run, RunOptions } from "#checker/real-code/run/run.ts";
 import type { Schedule } from "#checker/real-code/run/schedule.ts";
 
 export interface ReplayOptions extends AdapterOptions, Omit<RunOptions, "budget"> {
-  /** The most runs at a time, and the most processes for them. */
+  /** The maximum number of runs at a time. */
   readonly lanes: number;
+  /** The maximum number of processes for those runs. */
   readonly jobs: number;
-  /** Whether each replay that confirms a failure gets a new process. */
-  readonly isEachAlone?: boolean;
-  /** A pool whose processes serve first, in place of new ones. */
-  readonly pool?: AdapterPool;
+  /** Set this to start a new process for each replay that confirms a failure. */
+  readonly isolatesReplays?: boolean;
+  /** Processes to reuse, which saves the start of a slow adapter. The caller must stop them. */
+  readonly pool?: AdapterPool | undefined;
 }
 
-/** What a new process and the wait for a hang cost, counted in commands. */
-const deathCost = 500;
+/** We count restarting a process, and waiting for one that hangs, as this many commands. */
+const crashCost = 500;
 const hangCost = 15_000;
 
 export class Replayer {
@@ -30,7 +36,7 @@ export class Replayer {
     this.#pool = options.pool ?? new AdapterPool(options);
   }
 
-  /** Calls `work` with a replayer, and ends its processes afterwards. */
+  /** Calls `work` with a replayer. Afterwards it stops the processes, unless they belong to the caller. */
   static async use<Value>(
     options: ReplayOptions,
     work: (replayer: Replayer) => Promise<Value>,
@@ -39,36 +45,41 @@ export class Replayer {
     try {
       return await work(replayer);
     } finally {
-      await replayer.#pool.stop();
+      if (options.pool === undefined) await replayer.stopProcesses();
     }
   }
 
-  /** Ends the processes, so that the next replay gets a new one. */
-  renew(): Promise<void> {
+  /** The next replay then starts a new process. */
+  stopProcesses(): Promise<void> {
     return this.#pool.stop();
   }
 
-  /** @throws LimitReachedError, or UsageError if an answer is wrong. */
+  /**
+   * Returns one run for each schedule, in the same order.
+   *
+   * @throws LimitReachedError, or UsageError if a response is invalid.
+   */
   async replay(schedules: readonly Schedule[], matching: Matching = "similar"): Promise<Run[]> {
-    const { lanes, jobs, limits } = this.options;
+    const { lanes, jobs, limits, hello } = this.options;
     limits.throwIfReached();
     const runOptions = { ...this.options, budget: { left: Infinity } };
     const runs: Run[] = [];
-    const waiting = [...schedules.keys()];
+    const queue = [...schedules.keys()];
 
-    const processes = this.options.hello.clusters ? 1 : jobs;
-    await this.#pool.serve(Math.min(lanes, schedules.length), processes, (lane) => {
-      const i = waiting.shift();
+    const processCount = hello.clusters ? 1 : jobs;
+    await this.#pool.serve(Math.min(lanes, schedules.length), processCount, (slot) => {
+      const i = queue.shift();
       if (i === undefined) return null;
-      return replaySchedule(lane, schedules[i]!, runOptions, matching).then(
+      return replaySchedule(slot, schedules[i]!, runOptions, matching).then(
         (run) => {
           runs[i] = run;
           this.cost += measureCost(run);
         },
         (error: unknown) => {
           if (!(error instanceof ExitAfterPanic)) throw error;
-          this.cost += deathCost;
-          waiting.push(i);
+          // Another run panicked and took the shared process with it, so this one must start over.
+          this.cost += crashCost;
+          queue.push(i);
         },
       );
     });
@@ -78,5 +89,5 @@ export class Replayer {
 
 function measureCost({ observations, violation }: Run): number {
   if (violation?.death === undefined) return observations.length;
-  return observations.length + (violation.death.isHang ? hangCost : deathCost);
+  return observations.length + (violation.death.isHang ? hangCost : crashCost);
 }

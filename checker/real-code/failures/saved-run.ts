@@ -1,4 +1,14 @@
-/** Defines the file of a failing run. Its steps repeat the run, and their outcomes say what was seen then. */
+/**
+ * Defines the JSON file in which a failing run is saved. Users commit these files as regression tests, so
+ * every later release must still open them: add only optional fields.
+ *
+ * Each step holds both its input and its outcomes, for example:
+ *
+ *     {"id":3,"op":"propose","member":1,"seed":7,"arg":1,"outcomes":[{"member":1,"refused":[1]}]}
+ *
+ * A replay needs only the input. The outcomes let us draw the run without an adapter, and show where a
+ * changed library first acts differently.
+ */
 
 import Type from "typebox";
 
@@ -27,7 +37,7 @@ export const propertySchema = stringEnum(...propertyNames);
 
 const jobNameFields = { kind: jobKindSchema, cause: countSchema, nth: countSchema };
 
-/** The fields of an answer that describe its member. */
+/** The fields of a response that describe the member's state. */
 const stateSchema = strictObject({
   leader: Type.Boolean(),
   applied: integersSchema,
@@ -39,7 +49,7 @@ const stateSchema = strictObject({
   outgoing: Type.Optional(integersSchema),
   learners: Type.Optional(integersSchema),
   vote: Type.Optional(Type.Integer()),
-  /** The fields from here on are left out while they are false or empty. */
+  /** The fields from here on are omitted while they are false or empty. */
   candidate: Type.Optional(Type.Boolean()),
   stopped: Type.Optional(Type.Boolean()),
   jobs: Type.Optional(Type.Array(strictObject({ ...jobNameFields, note: optionalText }))),
@@ -49,7 +59,7 @@ export type SavedState = InferReadonly<typeof stateSchema>;
 
 const sentFields = { to: memberSchema, type: Type.String(), note: optionalText };
 
-/** What one member did in a step. It has only what has changed or happened. */
+/** What one member did in a step. `state` is omitted if it did not change, and so is each empty list. */
 const outcomeSchema = strictObject({
   member: memberSchema,
   state: Type.Optional(stateSchema),
@@ -81,16 +91,17 @@ const stepSchema = strictObject({
 });
 export type SavedStep = InferReadonly<typeof stepSchema>;
 
+/** The liveness check, which follows the steps. It is saved only if that check has failed. */
 const recoverySchema = strictObject({
   seed: seedSchema,
   down: Type.Array(memberSchema),
   tasks: Type.Array(stringEnum(...livenessGoalNames)),
-  /** The rest only describes the recovery. A replay derives it from the fields above. */
+  /** The fields from here on only describe what happened. A replay needs just the three above. */
   steps: Type.Array(stepSchema),
   omittedSteps: countSchema,
   marks: Type.Array(strictObject({ step: countSchema, text: singleLineTextSchema })),
   finalStates: Type.Array(stateSchema),
-  /** What was sent in the last election timeout. Each has the note of the latest message of its kind. */
+  /** The messages of the last election timeout, counted by link and type, with the note of the latest. */
   lastMessages: Type.Array(strictObject({ from: memberSchema, ...sentFields, count: countSchema })),
 });
 export type SavedRecovery = InferReadonly<typeof recoverySchema>;
@@ -104,13 +115,13 @@ export const savedRunSchema = createDocumentSchema(
   {
     property: propertySchema,
     reason: singleLineTextSchema,
-    /** Tells this failure from others of the property, such as other panics. */
+    /** Tells apart different violations of one property. For a panic, it is the message without its numbers. */
     variety: Type.String(),
-    /** The function and file that have thrown a panic. Without it, the run stands for that panic at any place. */
+    /** The function and file that threw the panic. If it is missing, the panic matches at any location. */
     place: Type.Optional(Type.String()),
     replays: replaysSchema,
     isShrunk: Type.Boolean(),
-    /** Is neither written nor read, since a command may hold a secret. Files of quorate 1.4 have it. */
+    /** Only files of quorate 1.4 have this. We no longer write it, since it may hold a secret, and never run it. */
     command: Type.Optional(Type.Array(Type.String())),
     hello: savedHelloSchema,
     /** The lines of a panic, or the end of the adapter's standard error if its process has died. */
@@ -123,14 +134,18 @@ export const savedRunSchema = createDocumentSchema(
       seed: seedSchema,
       note: optionalText,
     }),
-    /** The first starts of the members. */
+    /** What each member did when it first started. */
     start: Type.Array(outcomeSchema),
     steps: Type.Array(stepSchema),
     recovery: Type.Optional(recoverySchema),
+    /** What the same steps did in a later, fixed build. `replay --record` adds this. */
+    baseline: Type.Optional(
+      strictObject({ start: Type.Array(outcomeSchema), steps: Type.Array(stepSchema) }),
+    ),
   },
   1,
 );
 export type SavedRun = InferReadonly<typeof savedRunSchema>;
 
-/** What was seen in a run, whether or not it has failed. */
+/** The steps and outcomes of any run, whether or not it has failed. */
 export type RunRecord = Pick<SavedRun, "setup" | "start" | "steps" | "recovery">;

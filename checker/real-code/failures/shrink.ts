@@ -1,4 +1,10 @@
-/** Shrinks a failing run, so that it shows its bug and little else. Every candidate is run in the adapter. */
+/**
+ * Shrinks a failing run until it shows its bug and little else.
+ *
+ * A search typically finds a bug in a run of a hundred steps, of which about ten matter. We remove steps by
+ * delta debugging, replay each candidate in the adapter, and keep it if it still fails in the same way.
+ * simplifications.ts proposes the other candidates, such as the same run with fewer members.
+ */
 
 import { chunk } from "es-toolkit";
 
@@ -7,25 +13,26 @@ import type { Run } from "#checker/real-code/run/run.ts";
 import type { Schedule, Step } from "#checker/real-code/run/schedule.ts";
 import { LimitReachedError } from "#checker/core/explore/limits.ts";
 import { removeBlocks, removeTerms, type Shrinkable } from "#checker/core/delta-debugging.ts";
-import { covers, identifyRun } from "./identity.ts";
 import type { Replayer } from "./replayer.ts";
+import { breaksNewRule } from "./search-rules.ts";
+import { describeSymptom, hasSymptom } from "./signature.ts";
 import { listShorterTicks, listSimplerSchedules, renumberSteps } from "./simplifications.ts";
 
 export interface ShrinkOptions {
   /** The numbers of voters that the cluster may have. */
   readonly sizes: readonly number[];
-  /** Whether the same steps may go differently, so that a candidate gets several tries. */
+  /** Set this if the same steps do not always fail. Each candidate is then replayed several times. */
   readonly isFlaky: boolean;
   readonly onProgress: (steps: number) => void;
 }
 
-/** The work that one failure may cost, in commands. */
-const maxCost = 150_000;
-const triesIfFlaky = 3;
-/** A request and its answers can often be removed only together. */
-const smallBlocks = [2, 3, 4];
+/** We stop shrinking a failure after this many commands. */
+const maxCommands = 150_000;
+const attemptsIfFlaky = 3;
+/** A request and its replies can often be removed only together. */
+const smallBlockSizes = [2, 3, 4];
 
-/** Returns the shortest run with the same failure that it has found when it ends, or when a limit stops it. */
+/** Returns the shortest run that it finds. `isComplete` is false if a limit stopped it early. */
 export async function shrinkRun(
   failing: Run,
   replayer: Replayer,
@@ -33,8 +40,8 @@ export async function shrinkRun(
 ): Promise<{ run: Run; isComplete: boolean }> {
   const shrinker = new Shrinker(failing, replayer, options);
   try {
-    await shrinker.run();
-    return { run: shrinker.best, isComplete: replayer.cost < maxCost };
+    await shrinker.shrink();
+    return { run: shrinker.best, isComplete: replayer.cost < maxCommands };
   } catch (error) {
     if (!(error instanceof LimitReachedError)) throw error;
     return { run: shrinker.best, isComplete: false };
@@ -48,9 +55,10 @@ class Shrinker {
     private readonly options: ShrinkOptions,
   ) {}
 
-  async run(): Promise<void> {
+  async shrink(): Promise<void> {
+    // With "exact", removing a step also removes the deliveries of its messages, which shrinks quickly.
+    // With "similar", a delivery takes a like message from another step, which finds redundant senders.
     const exact = this.#asShrinkable("exact");
-    // If another step sends such a message too, the step that sent the delivered one may be needless.
     const similar = this.#asShrinkable("similar");
 
     let before: Run;
@@ -63,17 +71,18 @@ class Shrinker {
       await removeTerms(similar, ({ op }) => op === "timeout");
       await removeBlocks(similar, 1, 1);
       if (this.best === before)
-        for (const size of smallBlocks) await removeBlocks(similar, size, 1);
-    } while (this.best !== before && !this.#isExhausted);
+        for (const size of smallBlockSizes) await removeBlocks(similar, size, 1);
+    } while (this.best !== before && !this.#isOverBudget);
 
     await this.#simplify(listShorterTicks);
-    await this.#attempt([renumberSteps(this.best.schedule)], "exact");
+    await this.#tryBatch([renumberSteps(this.best.schedule)], "exact");
   }
 
-  get #isExhausted(): boolean {
-    return this.replayer.cost >= maxCost;
+  get #isOverBudget(): boolean {
+    return this.replayer.cost >= maxCommands;
   }
 
+  /** Adopts simpler schedules until none of them fails. */
   async #simplify(listCandidates: (schedule: Schedule) => Schedule[]): Promise<void> {
     let adopted;
     do adopted = await this.#adoptFirstFailing(listCandidates(this.best.schedule), "similar");
@@ -92,27 +101,21 @@ class Shrinker {
     };
   }
 
+  /** Returns the position of the candidate that became the best run, or -1 if none did. */
   async #adoptFirstFailing(candidates: readonly Schedule[], matching: Matching): Promise<number> {
-    const { lanes } = this.replayer.options;
-    for (const [i, batch] of chunk(candidates, lanes).entries()) {
-      if (this.#isExhausted) break;
-      const position = await this.#attempt(batch, matching);
-      if (position !== -1) return i * lanes + position;
+    const batchSize = this.replayer.options.lanes;
+    for (const [i, batch] of chunk(candidates, batchSize).entries()) {
+      if (this.#isOverBudget) break;
+      const position = await this.#tryBatch(batch, matching);
+      if (position !== -1) return i * batchSize + position;
     }
     return -1;
   }
 
-  async #attempt(batch: readonly Schedule[], matching: Matching): Promise<number> {
-    for (let left = this.options.isFlaky ? triesIfFlaky : 1; left > 0; left -= 1) {
+  async #tryBatch(batch: readonly Schedule[], matching: Matching): Promise<number> {
+    for (let left = this.options.isFlaky ? attemptsIfFlaky : 1; left > 0; left -= 1) {
       const runs = await this.replayer.replay(batch, matching);
-      // A recovery that fails in another way can turn into steps, so a run may be longer than its schedule.
-      const position = runs.findIndex(
-        (run, i) =>
-          run.violation !== undefined &&
-          // A run with a new circumstance may show another bug.
-          covers(identifyRun(run), identifyRun(this.best)) &&
-          run.schedule.steps.length <= batch[i]!.steps.length,
-      );
+      const position = runs.findIndex((run, i) => this.#isAcceptable(run, batch[i]!));
       if (position === -1) continue;
 
       this.best = runs[position]!;
@@ -120,5 +123,14 @@ class Shrinker {
       return position;
     }
     return -1;
+  }
+
+  #isAcceptable(run: Run, candidate: Schedule): boolean {
+    if (run.violation === undefined) return false;
+    // If a safety property fails during the liveness check, the steps of that check join the schedule.
+    if (run.schedule.steps.length > candidate.steps.length) return false;
+    // A candidate may lose tags, but one with a new tag may have slipped from a new bug into a known one.
+    if (!hasSymptom(describeSymptom(this.best), describeSymptom(run))) return false;
+    return !breaksNewRule(run, this.best);
   }
 }

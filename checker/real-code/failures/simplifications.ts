@@ -1,4 +1,10 @@
-/** Proposes the ways to simplify a failing schedule, other than by removing blocks of its steps. */
+/**
+ * Proposes simpler schedules that removing steps one by one would not reach.
+ *
+ * For example, a bug found with five members may need only three. But with five, each election needs two
+ * votes, so none of those deliveries can be removed until the cluster itself is smaller. These functions
+ * only propose candidates: shrink.ts replays each one, and keeps it if it still fails.
+ */
 
 import { range, uniq } from "es-toolkit";
 
@@ -9,22 +15,22 @@ import {
   type Step,
 } from "#checker/real-code/run/schedule.ts";
 
-/** No run has this many writes. */
-const unusedWrite = 100_000;
+/** The writes that we invent get values from here on, which no run has used. */
+const firstUnusedValue = 100_000;
 
 /**
- * Lists schedules that are each strictly simpler, so that adopting them comes to an end.
+ * Each candidate is strictly simpler than `schedule`, so the shrinker cannot loop forever.
  *
  * @param sizes - The numbers of voters that the cluster may have.
  */
 export const listSimplerSchedules = (schedule: Schedule, sizes: readonly number[]): Schedule[] => [
-  ...listSimplerRecoveries(schedule),
+  ...listSimplerLivenessChecks(schedule),
   ...listWithoutOneOp(schedule),
   ...listSmallerClusters(schedule, sizes),
-  ...listWithoutSpares(schedule, sizes),
+  ...listWithoutStandbyMembers(schedule, sizes),
 ];
 
-function listSimplerRecoveries(schedule: Schedule): Schedule[] {
+function listSimplerLivenessChecks(schedule: Schedule): Schedule[] {
   const { recovery } = schedule;
   if (recovery === undefined) return [];
   const plans: RecoveryPlan[] = recovery.tasks.map((_, i) => ({
@@ -36,23 +42,27 @@ function listSimplerRecoveries(schedule: Schedule): Schedule[] {
   return schedule.steps.length > 0 ? [{ ...schedule, steps: [] }, ...shorter] : shorter;
 }
 
+/** Removes all steps of one kind at once, such as all restarts. */
 const listWithoutOneOp = (schedule: Schedule): Schedule[] =>
   uniq(schedule.steps.map(({ op }) => op)).map((op) => ({
     ...schedule,
     steps: schedule.steps.filter((step) => step.op !== op),
   }));
 
-/** Makes every member a voter from the start, so that no steps are needed to add one. */
-function listWithoutSpares(schedule: Schedule, sizes: readonly number[]): Schedule[] {
+/**
+ * Makes every member a voter from the start, so that no step has to add one. The bug may have needed only
+ * the log entry of an addition, so the second candidate puts a write in the place of each.
+ */
+function listWithoutStandbyMembers(schedule: Schedule, sizes: readonly number[]): Schedule[] {
   const { setup, steps } = schedule;
   if (setup.voters === setup.members || !sizes.includes(setup.members)) return [];
-  const start = { ...schedule, setup: { ...setup, voters: setup.members } };
+  const allVoters = { ...schedule, setup: { ...setup, voters: setup.members } };
   const asWrites = steps.map((step): Step =>
-    step.op === "add" ? { ...step, op: "propose", arg: unusedWrite + step.id } : step,
+    step.op === "add" ? { ...step, op: "propose", arg: firstUnusedValue + step.id } : step,
   );
   return [
-    { ...start, steps: steps.filter(({ op }) => op !== "add") },
-    { ...start, steps: asWrites },
+    { ...allVoters, steps: steps.filter(({ op }) => op !== "add") },
+    { ...allVoters, steps: asWrites },
   ];
 }
 
@@ -80,7 +90,7 @@ function removeMembers({ setup, steps, recovery }: Schedule, removed: readonly n
     return [{ ...step, member, arg, message: message && { ...message, from: from! } }];
   });
 
-  // Those that stay down must remain a minority.
+  // The members that stay down must remain a minority.
   const down = recovery?.down.map(renumber).filter((id) => id > 0);
   return {
     setup: { ...setup, members: kept.length, voters },
@@ -89,7 +99,7 @@ function removeMembers({ setup, steps, recovery }: Schedule, removed: readonly n
   };
 }
 
-/** Halves each run of ticks, or shortens it by one. */
+/** For each step of several ticks, proposes half as many, and one fewer. */
 export const listShorterTicks = (schedule: Schedule): Schedule[] =>
   schedule.steps.flatMap((step, i) => {
     if (step.op !== "tick" || step.arg <= 1) return [];
@@ -99,13 +109,13 @@ export const listShorterTicks = (schedule: Schedule): Schedule[] =>
     }));
   });
 
-/** Numbers the steps, and the writes and reads, from 1 on. */
+/** Numbers the steps and the client requests from 1 without gaps, which makes the report easier to read. */
 export function renumberSteps(schedule: Schedule): Schedule {
   const ids = new Map(schedule.steps.map(({ id }, i) => [id, i + 1]));
-  let requests = 0;
+  let requestCount = 0;
   const steps = schedule.steps.map((step, i): Step => {
     const { op, message } = step;
-    const arg = op === "propose" || op === "read" ? (requests += 1) : step.arg;
+    const arg = op === "propose" || op === "read" ? (requestCount += 1) : step.arg;
     const renamed = message && { ...message, cause: ids.get(message.cause) ?? 0 };
     const job = step.job && { ...step.job, cause: ids.get(step.job.cause) ?? 0 };
     return { ...step, id: i + 1, arg, message: renamed, job };

@@ -1,13 +1,16 @@
 /**
- * Follows a saved run in a library that has changed since. Where a member does less in a step than it did then,
- * the follower helps it along at random, as a calm network would:
+ * Follows the steps of a saved run in a library that has changed since it was saved.
+ *
+ * After a change, the same steps may no longer elect a leader, let alone reach the bug. So wherever a member
+ * does less in a step than it did in the saved run, we add random deliveries and ticks until it catches up:
  *
  *     saved                          now
  *     3 times out, and sends Vote    3 times out, and sends PreVote
- *                                      1 gets PreVote, and 3 gets the answer and sends Vote
+ *                                      1 gets PreVote, and 3 gets the reply and sends Vote
  *     1 gets Vote                    1 gets Vote
  *
- * It only ever takes legal steps, so a violation that it reaches is real however far it has strayed.
+ * We also add extra faults, to find what a fix has overlooked. Every step is one that a real network could
+ * cause, so a violation is real however far the run has diverged.
  */
 
 import type { StepResponse } from "#checker/real-code/failures/differences.ts";
@@ -19,8 +22,8 @@ import type { MessageName, StepOp } from "#checker/real-code/run/schedule.ts";
 import type { Nemesis } from "#checker/real-code/random/nemesis.ts";
 import { lowChancePercent, evenChancePercent, highChancePercent } from "#checker/core/random.ts";
 
-/** A round of pre-votes among five members, and a second try, take about this many. */
-const maxHelpingSteps = 16;
+/** Two rounds of pre-votes among five members take about this many steps. */
+const maxCatchUpSteps = 16;
 
 const extraFaults = [
   ["timeout"],
@@ -30,56 +33,58 @@ const extraFaults = [
   ["compact", "restart"],
 ] as const;
 
-/** The IDs of the steps that were taken for one saved step. `end` is that of the next. */
+/** The IDs of the steps that we took in place of one saved step. `end` is exclusive. */
 interface Span {
   readonly start: number;
   readonly end: number;
 }
 
-export class Follower {
-  /** By the ID of the saved step. */
+export class RunFollower {
+  /** Maps the ID of a saved step to its span. Step 0 is the start of the members. */
   readonly #spans = new Map<number, Span>([[0, { start: 0, end: 1 }]]);
-  /** Help can lead astray too, so some runs give less of it. These are probabilities in percent. */
-  readonly #helpPercent: number;
+  /** Catching up can also lead away from the bug, so some runs do it for fewer of their steps. */
+  readonly #catchUpPercent: number;
+  /** The probability of an extra tick, write or delivery before each step. */
   readonly #noisePercent: number;
-  /** Whether a message of another type may stand for the saved one, as after a renaming. */
+  /** If true, a message of any type may replace the saved one, in case the types have been renamed. */
   readonly #ignoresTypes: boolean;
 
-  /** @param reactions - What the members did in the saved steps. */
+  /** @param responses - What the members did in the saved steps. */
   constructor(
     private readonly nemesis: Nemesis,
     private readonly steps: readonly SavedStep[],
-    private readonly reactions: readonly StepResponse[],
+    private readonly responses: readonly StepResponse[],
   ) {
     const { random } = nemesis;
-    this.#helpPercent = random.pick([100, 100, 90, 60, 0]);
+    this.#catchUpPercent = random.pick([100, 100, 90, 60, 0]);
     this.#noisePercent = random.pick([0, 0, 5, 20]);
     this.#ignoresTypes = random.chance(evenChancePercent);
   }
 
   async follow(): Promise<void> {
     const { run, random } = this.nemesis;
-    const struck =
+    const faultyStep =
       this.steps.length > 0 && random.chance(evenChancePercent) && random.pick(this.steps);
     for (const step of this.steps) {
-      if (step === struck) await this.#strike(step);
+      if (step === faultyStep) await this.#injectExtraFault(step);
       if (random.chance(this.#noisePercent)) await this.#addNoise(step);
       const start = run.nextStepId;
-      await this.#take(step);
+      await this.#takeSavedStep(step);
 
-      const reaction = this.reactions.find(
+      const response = this.responses.find(
         (each) => each.step === step && each.member === step.member,
       );
-      if (reaction && random.chance(this.#helpPercent)) await this.#catchUp(step, reaction, start);
+      if (response && random.chance(this.#catchUpPercent))
+        await this.#catchUp(step, response, start);
       this.#spans.set(step.id, { start, end: run.nextStepId });
     }
   }
 
-  async #take({ op, member, arg, message, job }: SavedStep): Promise<void> {
+  async #takeSavedStep({ op, member, arg, message, job }: SavedStep): Promise<void> {
     const { run, random } = this.nemesis;
-    if (message) return this.#deliverLike(message, member);
+    if (message) return this.#deliverSimilar(message, member);
     if (!job)
-      return this.#act(op, member, op === "propose" || op === "read" ? run.nextRequest : arg);
+      return this.#takeStep(op, member, op === "propose" || op === "read" ? run.nextRequest : arg);
 
     const { start = 0 } = this.#spans.get(job.cause) ?? {};
     const jobs = run.states[member]!.jobs.filter(
@@ -90,13 +95,13 @@ export class Follower {
   }
 
   /** Prefers a message that was sent for the same saved step, and then one of the same type. */
-  async #deliverLike({ from, type, cause, nth }: MessageName, to: number): Promise<void> {
+  async #deliverSimilar({ from, type, cause, nth }: MessageName, to: number): Promise<void> {
     const { run, random, isStream } = this.nemesis;
     const { start = 0, end = 0 } = this.#spans.get(cause) ?? {};
     const possible = isStream ? run.network.inFlight : run.network.listDeliverable();
     const onLink = possible.filter((message) => message.from === from && message.to === to);
-    const own = onLink.filter((message) => message.cause >= start && message.cause < end);
-    const sameType = own.filter((message) => message.type === type);
+    const fromSameStep = onLink.filter((message) => message.cause >= start && message.cause < end);
+    const sameType = fromSameStep.filter((message) => message.type === type);
     const later = onLink.filter((message) => message.cause >= end && message.deliveries === 0);
 
     const message =
@@ -104,7 +109,7 @@ export class Follower {
         ? sameType.findLast((each) => each.nth === nth)
         : undefined) ??
       sameType.at(-1) ??
-      (random.chance(lowChancePercent) ? own[0] : own.at(-1)) ??
+      (random.chance(lowChancePercent) ? fromSameStep[0] : fromSameStep.at(-1)) ??
       later.find((each) => each.type === type || this.#ignoresTypes);
     if (message === undefined) return;
     // On a stream, nothing overtakes what was sent before it.
@@ -112,9 +117,9 @@ export class Follower {
       await this.#deliver(each);
   }
 
-  async #catchUp(step: SavedStep, reaction: StepResponse, start: number): Promise<void> {
+  async #catchUp(step: SavedStep, response: StepResponse, start: number): Promise<void> {
     const { run, random } = this.nemesis;
-    for (let left = maxHelpingSteps; left > 0 && this.#lags(step, reaction, start); left -= 1) {
+    for (let left = maxCatchUpSteps; left > 0 && this.#lags(step, response, start); left -= 1) {
       const next = run.network.inFlight.find(
         ({ from, to, cause }) => cause >= start && (from === step.member || to === step.member),
       );
@@ -124,8 +129,8 @@ export class Follower {
     }
   }
 
-  /** Unlike the nemesis, this leaves the jobs of a stalled member to the saved steps. */
-  #act(op: StepOp, member: number, arg = 0): Promise<void> {
+  /** We bypass `Nemesis.takeStep`, which might finish a stalled member's jobs before the saved steps do. */
+  #takeStep(op: StepOp, member: number, arg = 0): Promise<void> {
     return this.nemesis.run.takeNewStep(op, member, drawSeed(this.nemesis.random), arg);
   }
 
@@ -144,8 +149,11 @@ export class Follower {
   #lags(step: SavedStep, { before, after, acked, reads }: StepResponse, start: number): boolean {
     const { run } = this.nemesis;
     const now = run.states[step.member]!;
-    const lacks = (then = 0, earlier = 0, today = then): boolean => then > earlier && today < then;
-    const endOf = (state = after): number => (state.first ?? 1) + (state.log?.length ?? 0) - 1;
+    // True if a number grew in the saved step, and has not reached that value today.
+    const lacks = (savedAfter = 0, savedBefore = 0, today = savedAfter): boolean =>
+      savedAfter > savedBefore && today < savedAfter;
+    const lastSavedIndex = (state = after): number =>
+      (state.first ?? 1) + (state.log?.length ?? 0) - 1;
     const events = run.observations
       .filter((each) => each.step >= start)
       .map((each) => each.clientEvents);
@@ -153,7 +161,7 @@ export class Follower {
     return (
       (after.leader && !before?.leader && !now.isLeader) ||
       lacks(after.term, before?.term, now.term) ||
-      lacks(endOf(after), endOf(before), now.log && lastIndexOf(now.log)) ||
+      lacks(lastSavedIndex(after), lastSavedIndex(before), now.log && lastIndexOf(now.log)) ||
       lacks(after.commit, before?.commit, now.commit) ||
       lacks(after.applied.length, before?.applied.length, now.applied.length) ||
       (acked !== undefined && !events.some((each) => each.acked?.length)) ||
@@ -162,7 +170,7 @@ export class Follower {
     );
   }
 
-  /** Tests whether a later step delivers a message of this one, whose like has not been sent. */
+  /** Tests whether a later step delivers a message of this one, and no similar message has been sent yet. */
   #owesMessage({ id, member }: SavedStep, start: number): boolean {
     const { nemesis } = this;
     const sent = nemesis.run.network.sent.filter(
@@ -188,24 +196,27 @@ export class Follower {
     if (job && random.chance(lowChancePercent))
       return run.endJob(member, job, "finish", drawSeed(random));
     if (nemesis.isLeader(member) && random.chance(lowChancePercent))
-      return this.#act("propose", member, run.nextRequest);
+      return this.#takeStep("propose", member, run.nextRequest);
     if (nemesis.isLeader(member) || random.chance(evenChancePercent))
-      return this.#act("tick", member, 1);
+      return this.#takeStep("tick", member, 1);
 
     if (op === "timeout" || op === "tick") {
       for (const peer of nemesis.pickGroup(member))
-        if (peer !== member) await this.#act("tick", peer, 1 + random.drawInteger(electionTicks));
-      return this.#act("timeout", member);
+        if (peer !== member)
+          await this.#takeStep("tick", peer, 1 + random.drawInteger(electionTicks));
+      return this.#takeStep("timeout", member);
     }
-    if (step.message) await this.#deliverLike(step.message, member);
+    if (step.message) await this.#deliverSimilar(step.message, member);
   }
 
-  /** A fix may cover the saved run, but not the same run with one more fault at one of its moments. */
-  async #strike(step: SavedStep): Promise<void> {
-    const { random, members, isEnabled: may } = this.nemesis;
-    const victim = random.chance(highChancePercent) ? step.member : random.pick(members);
-    const possible = extraFaults.filter((ops) => ops.every((op) => op === "timeout" || may(op)));
-    for (const op of random.pick(possible)) await this.#act(op, victim);
+  /** A fix may handle the saved run, but not the same run with one more fault before one of its steps. */
+  async #injectExtraFault(step: SavedStep): Promise<void> {
+    const { random, members, isEnabled } = this.nemesis;
+    const target = random.chance(highChancePercent) ? step.member : random.pick(members);
+    const possible = extraFaults.filter((ops) =>
+      ops.every((op) => op === "timeout" || isEnabled(op)),
+    );
+    for (const op of random.pick(possible)) await this.#takeStep(op, target);
   }
 
   /** A change may have made the failure need one more tick, write or message. */
@@ -216,7 +227,7 @@ export class Follower {
     if (waiting.length > 0 && random.chance(evenChancePercent))
       return this.#deliverInOrder(random.pick(waiting));
     if (nemesis.isLeader(member) && random.chance(evenChancePercent))
-      return this.#act("propose", member, run.nextRequest);
-    await this.#act("tick", member, 1 + random.drawInteger(electionTicks));
+      return this.#takeStep("propose", member, run.nextRequest);
+    await this.#takeStep("tick", member, 1 + random.drawInteger(electionTicks));
   }
 }

@@ -1,10 +1,11 @@
 /**
- * The runs near a saved one. Each follows the saved steps, or some of them, and goes on with random moves.
+ * Makes random variations of a saved run. Each follows some or all of the saved steps (follower.ts), and may
+ * then continue with random actions.
  *
- * They also show why a replay has left the saved run. Suppose that a member once answered Vote with Granted, and
- * now sends nothing. If members still answer so in other situations, the library has learned to tell this one from
- * those, which is what a fix does. If none ever does, the library works in another way, as with pre-votes or renamed
- * messages, and the replay has not come near the failure.
+ * The variations also tell us why a replay has diverged. Suppose that a member replied to Vote with Granted in
+ * the saved run, and now sends nothing. If members still grant votes in other situations, the library has
+ * learned to recognize this one, which is what a fix does. If none ever does, the protocol has changed, perhaps
+ * by renaming the message, and the replay never came near the bug.
  */
 
 import { isEqual, uniq } from "es-toolkit";
@@ -25,24 +26,27 @@ import {
   highChancePercent,
   type Random,
 } from "#checker/core/random.ts";
-import { Follower } from "./follower.ts";
+import { RunFollower } from "./follower.ts";
 
 const stateFields = ["leader", "term", "log", "commit", "applied", "voters"] as const;
 
 export class RunVariations implements RunOrigin {
-  /** Whether some member has reacted in the way that the replay has missed. */
-  hasSeenMissedReaction = false;
-  readonly #reactions: readonly StepResponse[];
+  /** True once a member in some variation has given the response that the replay lacked. */
+  hasSeenMissingResponse = false;
+  readonly #responses: readonly StepResponse[];
 
-  /** @param missed - The first reaction of the saved run that the replay has not shown. */
+  /** @param missing - The first response of the saved run that did not occur in the replay. */
   constructor(
     private readonly saved: SavedRun,
-    private readonly missed: StepResponse | undefined,
+    private readonly missing: StepResponse | undefined,
   ) {
-    this.#reactions = listStepResponses(saved).flat();
+    this.#responses = listStepResponses(saved).flat();
   }
 
-  /** An adapter that has got a new option may draw the options of the failure from another seed. */
+  /**
+   * The seed selects the library's options. We sometimes change it, because in an adapter with a new option,
+   * a different seed may select those that the bug needs.
+   */
   drawSetup(random: Random): Setup {
     const { members, voters, seed } = this.saved.setup;
     return { members, voters, seed: random.chance(lowChancePercent) ? drawSeed(random) : seed };
@@ -51,26 +55,28 @@ export class RunVariations implements RunOrigin {
   async drive(nemesis: Nemesis): Promise<void> {
     const { run, random } = nemesis;
     const { steps, recovery } = this.saved;
-    const length = random.chance(highChancePercent)
+    const prefixLength = random.chance(highChancePercent)
       ? steps.length
       : random.drawInteger(steps.length + 1);
-    await new Follower(nemesis, steps.slice(0, length), this.#reactions).follow();
+    await new RunFollower(nemesis, steps.slice(0, prefixLength), this.#responses).follow();
 
     if (recovery && random.chance(highChancePercent))
       return recover(run, { seed: drawSeed(random), down: recovery.down, tasks: recovery.tasks });
-    if (length === steps.length && length > 0 && random.chance(evenChancePercent)) return;
+    // Half of the complete variations end here, which leaves steps for more of them.
+    if (prefixLength === steps.length && prefixLength > 0 && random.chance(evenChancePercent))
+      return;
     await (run.steps.length === 0 ? runInitialActions(nemesis) : runFurtherActions(nemesis));
   }
 
   readonly noteRun = (run: Run): void => {
-    const { missed } = this;
-    if (!missed || this.hasSeenMissedReaction || run.setup.seed !== this.saved.setup.seed) return;
-    const reactions = listStepResponses(recordRun(run)).flat();
-    this.hasSeenMissedReaction = reactions.some((reaction) => isAlike(missed, reaction));
+    const { missing } = this;
+    if (!missing || this.hasSeenMissingResponse || run.setup.seed !== this.saved.setup.seed) return;
+    const responses = listStepResponses(recordRun(run)).flat();
+    this.hasSeenMissingResponse = responses.some((response) => isAlike(missing, response));
   };
 }
 
-/** Tests whether two reactions are to the same kind of input, send the same types, and change the same fields. */
+/** Tests whether two responses have the same kind of input, send the same message types, and change the same fields. */
 function isAlike(saved: StepResponse, other: StepResponse): boolean {
   const reported = stateFields.filter((name) => saved.after[name] !== undefined);
   const classify = ({ step, sent = [], before, after }: StepResponse) => ({

@@ -1,4 +1,9 @@
-/** Builds the documents of a search: the file of each failure, and the report. */
+/**
+ * Builds the JSON documents of a search: the saved run of each failure, and report.json.
+ *
+ * The terminal output, the HTML report and junit.xml are all rendered from these, so they cannot disagree.
+ * Users attach the documents to bug reports, so we omit the adapter's arguments, which may hold a secret.
+ */
 
 import { basename } from "node:path";
 
@@ -7,9 +12,10 @@ import { pick, sortBy } from "es-toolkit";
 import { violationOf, type Failure } from "#checker/real-code/failures/investigate.ts";
 import { recordRun } from "#checker/real-code/failures/record.ts";
 import type { SavedRun } from "#checker/real-code/failures/saved-run.ts";
+import { describeSymptom, resembles } from "#checker/real-code/failures/signature.ts";
 import { helloSchema, type Hello } from "#checker/real-code/protocol/schema.ts";
 import { propertyNames, type PropertyName } from "#checker/real-code/run/properties.ts";
-import type { KnownFailure } from "#checker/real-code/search/failure-list.ts";
+import type { CountedKnownFailure, KnownFailure } from "#checker/real-code/search/failure-list.ts";
 import type { SearchOptions, TestOutcome } from "#checker/real-code/search/search.ts";
 import { decide } from "#checker/verdict/decide.ts";
 import { decideFailure, isConfirmed } from "#checker/verdict/real-code.ts";
@@ -17,8 +23,6 @@ import { toPlainLine } from "#traces/util/escape.ts";
 import { listNotChecked, listPossibleSituations } from "./not-checked.ts";
 import { listNamedProperties, listTestResults } from "./results.ts";
 import type { ReportedFailure, TestReport } from "./schema.ts";
-
-export { explainMissingProperty } from "./not-checked.ts";
 
 export function toSavedRun({
   run,
@@ -44,31 +48,31 @@ export function toSavedRun({
   };
 }
 
-/** Confirmed failures come first. Of those, one that a client would notice says more than a rule that was broken. */
+/** Puts confirmed failures first. Among those, one that a client would notice comes before a broken internal rule. */
 export const sortFailures = (failures: readonly Failure[]): Failure[] =>
   sortBy(failures, [
     (failure) => Number(!isConfirmed(failure)),
     (failure) => propertyNames.indexOf(violationOf(failure).property),
   ]);
 
-/** Names an adapter in a document. Those are sent to others, and an argument of its command may be a secret. */
 export const identifyAdapter = (command: readonly string[], hello: Hello | null) => ({
   command: [basename(command[0]!)],
   ...(hello?.name && { name: hello.name }),
 });
 
 export interface FailurePaths {
-  /** Where the failures of this search are saved, and those of earlier ones in the same folder. */
+  /** Where each failure of this search is saved. */
   readonly paths: ReadonlyMap<Failure, string>;
+  /** The runs that other searches have left in the same folder. */
   readonly earlier: readonly string[];
-  /** The known failures that are gone. */
-  readonly lapsed: readonly string[];
+  /** The files of `--known` that no longer fail. */
+  readonly notReproduced: readonly string[];
 }
 
 export function buildTestReport(
   result: TestOutcome,
   options: SearchOptions,
-  { paths, earlier, lapsed }: FailurePaths,
+  { paths, earlier, notReproduced }: FailurePaths,
   seconds: number,
 ): TestReport {
   const { statistics, earlyEnd } = result;
@@ -88,9 +92,11 @@ export function buildTestReport(
     steps: result.steps,
     clusterSizes: [...statistics.clusterSizes].sort(),
     ...(earlyEnd !== null && { earlyEnd }),
-    failures: sortFailures(result.failures).map((each) => summarizeFailure(each, paths.get(each))),
+    failures: sortFailures(result.failures).map((each) =>
+      summarizeFailure(each, paths.get(each), result.known),
+    ),
     ...(result.known.length > 0 && { known: result.known.map(summarizeKnown) }),
-    ...(lapsed.length > 0 && { lapsedFiles: lapsed }),
+    ...(notReproduced.length > 0 && { lapsedFiles: notReproduced }),
     ...(earlier.length > 0 && { earlierFiles: earlier }),
     ...(result.hasCutRecovery && { hasCutRecovery: true }),
     ...pick(statistics, ["exercised", "recoveries", "incidents"]),
@@ -111,8 +117,14 @@ export function buildTestReport(
   return { answer, ...findings };
 }
 
-function summarizeFailure(failure: Failure, file: string | undefined): ReportedFailure {
+function summarizeFailure(
+  failure: Failure,
+  file: string | undefined,
+  known: readonly KnownFailure[],
+): ReportedFailure {
   const { property, message } = violationOf(failure);
+  const { tags } = describeSymptom(failure.run);
+  const resembledFiles = listResembledFiles(failure, known);
   return {
     property,
     verdict: decideFailure(failure),
@@ -120,11 +132,23 @@ function summarizeFailure(failure: Failure, file: string | undefined): ReportedF
     ...pick(failure, ["runs", "foundAfter", "replays", "isShrunk"]),
     steps: failure.run.schedule.steps.length,
     ...(file !== undefined && { file }),
+    ...(tags.length > 0 && { tags }),
+    ...(resembledFiles.length > 0 && { resembles: resembledFiles }),
   };
 }
 
-const summarizeKnown = ({ path, saved, runs }: KnownFailure) => ({
-  ...pick(saved, ["property", "reason"]),
+/** Lists the files of `--known` that did not suppress this failure, but that may show the same bug. */
+export function listResembledFiles({ run }: Failure, known: readonly KnownFailure[]): string[] {
+  const symptom = describeSymptom(run);
+  return known.filter(({ signature }) => resembles(symptom, signature)).map(({ path }) => path);
+}
+
+function summarizeKnown({
+  path,
+  property,
+  reason,
   runs,
-  file: path,
-});
+  signature: { tags },
+}: CountedKnownFailure) {
+  return { property, reason, runs, file: path, ...(tags.length > 0 && { tags }) };
+}

@@ -1,9 +1,11 @@
 /**
- * Saves each failure as soon as it is known, and again when it has been shrunk. A failure may have taken hours to
- * find, so the file of an earlier search is never replaced: the next one is called NoPanic-2.json.
+ * Saves each failure as soon as it is found, and again when it has been shrunk.
+ *
+ * A failure may have taken hours to find, so we never replace the file of another search, whether that
+ * has finished or is still running. If NoPanic.json is taken, the next file is NoPanic-2.json.
  */
 
-import { existsSync, globSync, readFileSync } from "node:fs";
+import { globSync, readFileSync } from "node:fs";
 import { join } from "node:path";
 
 import { attempt, isEqual, omit, range } from "es-toolkit";
@@ -12,53 +14,54 @@ import type { Failure } from "#checker/real-code/failures/investigate.ts";
 import type { SavedRun } from "#checker/real-code/failures/saved-run.ts";
 import { propertyNames } from "#checker/real-code/run/properties.ts";
 import { serializeQuorateDocument } from "#traces/format/write.ts";
-import { removeOwnFile, saveFiles } from "#traces/save/save-files.ts";
+import { removeOwnFile, saveFiles, saveIfAbsent } from "#traces/save/save-files.ts";
 import { toSavedRun } from "./documents.ts";
 
 export class FailureFiles {
   readonly paths = new Map<Failure, string>();
+  /** The number in the name of each failure's file. A name without one counts as 1. */
   readonly #numbers = new Map<Failure, number>();
 
-  constructor(private readonly directory: string) {}
-
-  /** The failures that other searches have left in the folder. */
-  get earlier(): string[] {
-    const own = [...this.paths.values()];
-    return globSync(`{${propertyNames.join(",")}}{,-*}.json`, { cwd: this.directory })
-      .sort()
-      .map((name) => join(this.directory, name))
-      .filter((path) => !own.includes(path));
-  }
+  constructor(readonly directory: string) {}
 
   /** @throws UsageError if the file cannot be written. */
   save(failure: Failure): void {
     const run = toSavedRun(failure);
-    const number = this.#numbers.get(failure) ?? this.#findFreeNumber(run);
     const text = serializeQuorateDocument(run, this.directory);
-    saveFiles(this.directory, new Map([[nameFile(run, number), text]]));
+
+    let number = this.#numbers.get(failure);
+    if (number === undefined) {
+      number = 1;
+      while (!saveIfAbsent(this.#pathOf(run, number), text)) number += 1;
+    } else {
+      saveFiles(this.directory, new Map([[nameFile(run, number), text]]));
+    }
     this.#numbers.set(failure, number);
-    this.paths.set(failure, this.#locate(run, number));
+    this.paths.set(failure, this.#pathOf(run, number));
   }
 
-  /** Repeating a search finds the same failures. Their earlier files then serve, and the new copies go. */
-  dropCopies(): void {
+  /** A search with the same seed finds the same failures again. We then keep only the earlier files. */
+  removeDuplicates(): void {
     for (const [failure, number] of this.#numbers) {
       const run = toSavedRun(failure);
-      const earlier = range(1, number).map((each) => this.#locate(run, each));
-      const original = earlier.find((path) => hasSameRun(path, run));
+      const earlierPaths = range(1, number).map((earlier) => this.#pathOf(run, earlier));
+      const original = earlierPaths.find((path) => hasSameRun(path, run));
       if (original === undefined) continue;
-      removeOwnFile(this.#locate(run, number));
+      removeOwnFile(this.#pathOf(run, number));
       this.paths.set(failure, original);
     }
   }
 
-  #findFreeNumber(run: SavedRun): number {
-    let number = 1;
-    while (existsSync(this.#locate(run, number))) number += 1;
-    return number;
+  /** Lists the runs that other searches have left in the folder. */
+  listEarlierFiles(): string[] {
+    const ownPaths = [...this.paths.values()];
+    return globSync(`{${propertyNames.join(",")}}{,-*}.json`, { cwd: this.directory })
+      .sort()
+      .map((name) => join(this.directory, name))
+      .filter((path) => !ownPaths.includes(path));
   }
 
-  #locate(run: SavedRun, number: number): string {
+  #pathOf(run: SavedRun, number: number): string {
     return join(this.directory, nameFile(run, number));
   }
 }

@@ -1,4 +1,10 @@
-/** Words the results of `test` and `replay` for JUnit. checker/verdict decides which of those cases fail. */
+/**
+ * Turns the reports of `test` and `replay` into JUnit test cases, which most CI systems can display.
+ *
+ * `test` has one case for each property, and `replay` one for each saved run. A failing case holds the table
+ * of its run and the command that replays it, since the reader may see nothing else. This file supplies the
+ * text, and verdict/junit.ts decides which cases fail and writes the XML.
+ */
 
 import type { SavedRun } from "#checker/real-code/failures/saved-run.ts";
 import { formatResultsAsJunit, type WordedResult } from "#checker/verdict/junit.ts";
@@ -15,6 +21,7 @@ import {
   stateTestHeadline,
 } from "./wording.ts";
 
+/** A random search never proves a property, so this is the best verdict that a case can have. */
 const success = "none found";
 
 /** @param runs - The run of each of the report's failures. */
@@ -27,7 +34,7 @@ export function formatTestJunit(report: TestReport, runs: readonly SavedRun[]): 
       message: `UNKNOWN: ${stateTestHeadline(report)}`,
       output: [describeSearch(report).join(" "), ...unreachedGoals].join("\n"),
     },
-    ...others.map((result) => wordResult(result, report, runs)),
+    ...others.map((result) => describeResult(result, report, runs)),
   ];
   const group = {
     label: "quorate test",
@@ -38,7 +45,7 @@ export function formatTestJunit(report: TestReport, runs: readonly SavedRun[]): 
   return formatResultsAsJunit([group], Number(report.run["seconds"]));
 }
 
-function wordResult(
+function describeResult(
   result: TestResult,
   report: TestReport,
   runs: readonly SavedRun[],
@@ -55,7 +62,12 @@ function wordResult(
   const position = report.failures.filter((each) => each.property === property).indexOf(failure);
   const title = position === 0 ? property : `${property} (${position + 1})`;
   const run = runs[report.failures.indexOf(failure)];
-  return { ...result, title, output, ...wordFailure(failure, describeFailure(failure), run) };
+  return {
+    ...result,
+    title,
+    output,
+    ...describeFailingCase(failure, describeFailure(failure), run),
+  };
 }
 
 /** @param runs - The failing run of each result that has one. */
@@ -63,19 +75,20 @@ export function formatReplayJunit(
   report: ReplayReport,
   runs: readonly (SavedRun | undefined)[],
 ): string {
-  // Each file has an answer of its own, however another one with the same property has fared.
+  // Each file gets its own group. In a shared one, a failure would outrank other results of its property.
   const groups = report.results.map((result, i) => {
-    const worded = {
+    const testCase = {
       ...result,
+      property: result.property ?? "unreadable file",
       title: toPlainLine(result.file),
-      ...wordFailure(result, result.reason, runs[i]),
+      ...describeFailingCase(result, result.reason, runs[i]),
     };
-    return { label: "quorate replay", success, results: [worded] } as const;
+    return { label: "quorate replay", success, results: [testCase] } as const;
   });
   return formatResultsAsJunit(groups, Number(report.run["seconds"]));
 }
 
-function wordFailure(
+function describeFailingCase(
   { verdict, file }: { verdict: string; file?: string },
   text: string,
   run: SavedRun | undefined,

@@ -1,121 +1,162 @@
-/** Builds the report of `quorate replay` with an adapter. It has one result for each saved run. */
+/**
+ * Builds the report of `quorate replay PATH -- COMMAND`, with one result for each saved run.
+ *
+ * Each result gives its evidence in a sentence, since a pass rests on a random search. For example:
+ *
+ *     ElectionSafety did not reproduce in 10 replays, nor in 40,000 steps of variations with 3 voters.
+ */
 
-import { compact } from "es-toolkit";
+import { compact, upperFirst } from "es-toolkit";
 
-import type { SavedFile } from "#checker/real-code/failures/saved-files.ts";
-import type { SavedRun } from "#checker/real-code/failures/saved-run.ts";
-import type { Trial } from "#checker/real-code/replay/replay-saved.ts";
 import type { RunDifference } from "#checker/real-code/failures/differences.ts";
+import type { UnusableFile } from "#checker/real-code/failures/saved-files.ts";
+import type { SavedRun } from "#checker/real-code/failures/saved-run.ts";
+import type { Hello } from "#checker/real-code/protocol/schema.ts";
+import type { NearbyResult } from "#checker/real-code/replay/nearby-search.ts";
+import type { ReplayedFile, ReplayResults } from "#checker/real-code/replay/replay-saved.ts";
+import type { KnownFailure } from "#checker/real-code/search/failure-list.ts";
 import { combineVerdicts, decide } from "#checker/verdict/decide.ts";
 import { replayVerdicts } from "#checker/verdict/real-code.ts";
 import { formatCountWithNoun, formatWithThousandsSeparators } from "#traces/util/format.ts";
-import { identifyAdapter, toSavedRun } from "./documents.ts";
+import { identifyAdapter, listResembledFiles, toSavedRun } from "./documents.ts";
 import { findEventNumber } from "./run-table.ts";
 import type { ReplayedRun, ReplayReport } from "./schema.ts";
 import { describeFailure } from "./wording.ts";
 
-export interface TriedFile extends SavedFile {
-  readonly trial: Trial;
-  /** Where its failing run has been saved anew. */
-  readonly savedAs: string | undefined;
+/** The files that `replay` has written for one saved run. */
+export type WrittenFiles = Pick<ReplayedRun, "savedAs" | "page">;
+
+interface ReplayContext {
+  readonly command: readonly string[];
+  readonly known: readonly KnownFailure[];
+  /** Keyed by the path of the saved run. */
+  readonly written: ReadonlyMap<string, WrittenFiles>;
+  readonly seconds: number;
 }
 
 export function buildReplayReport(
-  files: readonly TriedFile[],
-  command: readonly string[],
-  seconds: number,
+  { hello, files }: ReplayResults,
+  context: ReplayContext,
 ): ReplayReport {
-  const results = files.map(toResult);
+  const results = files.map((file) =>
+    "saved" in file ? summarizeReplay(file, hello, context) : summarizeUnusableFile(file),
+  );
   return {
     format: "quorate-test-replay",
     version: 1,
     answer: combineVerdicts(results.map(({ answer }) => answer)),
-    ...identifyAdapter(command, files.find(({ trial }) => trial.hello)?.trial.hello ?? null),
+    ...identifyAdapter(context.command, hello),
     results,
-    run: { seconds: Number(seconds.toFixed(1)) },
+    run: { seconds: Number(context.seconds.toFixed(1)) },
   };
 }
 
-function toResult({ path, saved, trial, savedAs }: TriedFile): ReplayedRun {
-  const result = { property: saved.property, verdict: replayVerdicts[trial.outcome] };
+function summarizeReplay(
+  file: ReplayedFile,
+  hello: Hello | null,
+  context: ReplayContext,
+): ReplayedRun {
+  const result = { property: file.saved.property, verdict: replayVerdicts[file.outcome] };
   return {
-    file: path,
+    file: file.path,
     answer: decide([result]).answer,
     ...result,
-    reason: describeFinding(saved, trial),
-    replays: trial.runs.length,
-    nearbySteps: trial.nearbySteps,
-    differences: listDifferences(saved, trial),
-    ...(savedAs !== undefined && { savedAs }),
+    reason: describeOutcome(file, context.known),
+    replays: file.runs.length,
+    nearbySteps: file.nearby?.steps ?? 0,
+    differences: listDifferences(file, hello),
+    ...context.written.get(file.path),
   };
 }
 
-/** Returns the run that has failed, in a replay or near one. */
-export const findFailingRun = ({ failure }: Trial): SavedRun | undefined =>
-  failure ? toSavedRun(failure) : undefined;
+const summarizeUnusableFile = ({ path, error }: UnusableFile): ReplayedRun => ({
+  file: path,
+  answer: "unknown",
+  verdict: "unknown",
+  reason: describeError(error),
+  replays: 0,
+  nearbySteps: 0,
+  differences: [],
+});
 
-function describeFinding(saved: SavedRun, trial: Trial): string {
-  const { outcome, runs } = trial;
+const describeError = ({ message }: Error): string => `Cannot replay ${message}`;
+
+function describeOutcome(file: ReplayedFile, known: readonly KnownFailure[]): string {
+  const { saved, outcome, runs, failure, nearby, error } = file;
+  if (error !== undefined && failure === null) return describeError(error);
+
   const { property } = saved;
-  const nearby = describeNearbySearch(saved, trial);
-  const absence = `${property} did not fail again in ${formatCountWithNoun(runs.length, "replay")}`;
+  const notReproduced = `${property} did not reproduce in ${formatCountWithNoun(runs.length, "replay")}`;
   switch (outcome) {
     case "failed":
-      return describeFailure(findFailingRun(trial)!);
+      return describeFailure(toSavedRun(failure!));
     case "failedNearby":
-    case "suspectedNearby":
-      return `${describeFailure(findFailingRun(trial)!)} This is a run near the saved one, which no longer fails.`;
-    case "gone":
-      return `${absence}, nor in ${nearby}.`;
-    case "strayed":
-      return `The saved run no longer applies: ${describeDifference(trial.detour!, saved)}. ${absence}, nor in ${nearby}.`;
-    case "rare":
-      return `${absence}. But when it was found, it came back in only ${saved.replays.reproduced} of ${saved.replays.count} replays.`;
+    case "suspectedNearby": {
+      const resembles = listResembledFiles(failure!, known);
+      return `${describeFailure({ ...toSavedRun(failure!), resembles })} This is a variation of the saved run, whose own steps no longer fail.`;
+    }
+    case "fixed":
+      return `${notReproduced}, nor in ${describeNearbySearch(saved, nearby!)}.`;
+    case "diverged":
+      return `The saved run no longer applies: ${describeDifference(nearby!.divergence!, saved)}. ${notReproduced}, nor in ${describeNearbySearch(saved, nearby!)}. If you intended that change, accept it with --record.`;
+    case "flaky":
+      return `${notReproduced}. But it is flaky: when it was found, only ${saved.replays.reproduced} of ${saved.replays.count} replays failed.`;
     case "stopped":
-      return `${absence}, but a limit, an interruption or a hang has ended the search near them.`;
-    case "excused":
-      return `The cluster is still stuck, in a way that --skip or the adapter's "limits" excuse.`;
+      if (runs.length === 0)
+        return "A time limit or an interruption came before this run was replayed.";
+      return `${notReproduced}, but a time limit, an interruption or a hang cut the search of its variations short.`;
+    case "exempt":
+      return `The cluster is still stuck, in a way that --skip or the adapter's "limits" allow.`;
     case "abandoned":
-      return "The recovery can no longer be judged, since a change of members may have cost the quorum.";
+      return "The liveness check no longer applies, because a membership change may have left the running members without a quorum.";
     case "notChecked":
-      return `${property} was not checked, ${trial.omission!}.`;
+      return `${property} was not checked, ${nearby!.uncheckedReason!}.`;
     case "skipped":
-      return `${property} was not checked, since --skip leaves it out.`;
+      return `${property} was not checked, because it is in --skip.`;
   }
 }
 
-/** For example: "40,000 random steps near them, with 3 voters and without restart". */
-function describeNearbySearch({ setup }: SavedRun, { nearbySteps, unusedFaults }: Trial): string {
-  const steps = formatWithThousandsSeparators(nearbySteps);
-  const search = `${steps} random steps near them, with ${formatCountWithNoun(setup.voters, "voter")}`;
-  return unusedFaults.length === 0 ? search : `${search} and without ${unusedFaults.join(", ")}`;
+/** For example: "40,000 steps of variations with 3 voters and without compact". */
+function describeNearbySearch(
+  { setup }: SavedRun,
+  { steps, disabledFeatures }: NearbyResult,
+): string {
+  const search = `${formatWithThousandsSeparators(steps)} steps of variations with ${formatCountWithNoun(setup.voters, "voter")}`;
+  return disabledFeatures.length === 0
+    ? search
+    : `${search} and without ${disabledFeatures.join(", ")}`;
 }
 
-/** @param namesEvent - Whether to give the row of the saved run's table too, which is an event of several steps. */
+/** Lists what has changed since the run was saved. Any of it can be the reason why the run passes. */
+function listDifferences(file: ReplayedFile, hello: Hello | null): string[] {
+  const { saved, runs, difference, outcome, failure, nearby } = file;
+  const { network = "any" } = saved.hello;
+  const { note } = saved.setup;
+  const hasOtherProperty = failure !== null && failure.run.violation!.property !== saved.property;
+  const hasOtherOptions = note !== undefined && runs.some((run) => run.optionsNote !== note);
+  return compact([
+    hasOtherProperty && `The saved run violated ${saved.property}.`,
+    hello &&
+      hello.network !== network &&
+      `The network was "${network}", and is now "${hello.network}".`,
+    hasOtherOptions && `The saved run had other options: ${note}`,
+    // The sentence on a run that has diverged already says where.
+    difference &&
+      outcome !== "diverged" &&
+      `${upperFirst(describeDifference(difference, saved, { namesEvent: true }))}.`,
+    nearby?.newBaseline && "Because of --record, later replays accept this difference.",
+  ]);
+}
+
+/** @param namesEvent - Also names the row of the saved run's table. One row can stand for several steps. */
 function describeDifference(
   { step, text }: RunDifference,
   saved: SavedRun,
-  namesEvent = false,
+  { namesEvent = false } = {},
 ): string {
   if (step === 0) return `at the start, ${text}`;
-  const event = namesEvent
-    ? ` (event ${findEventNumber(saved, saved.steps[step - 1]!.id)} of the saved run)`
-    : "";
-  return `in step ${step} of ${saved.steps.length}${event}, ${text}`;
-}
-
-function listDifferences(saved: SavedRun, trial: Trial): string[] {
-  const { hello, runs, difference, outcome } = trial;
-  const { network = "any" } = saved.hello;
-  const { note } = saved.setup;
-  const failed = findFailingRun(trial);
-  const place = difference && outcome !== "strayed" && describeDifference(difference, saved, true);
-  return compact([
-    failed && failed.property !== saved.property && `It then violated ${saved.property}.`,
-    hello &&
-      hello.network !== network &&
-      `Its network was "${network}", and is now "${hello.network}".`,
-    runs[0] && note !== undefined && runs[0].optionsNote !== note && `Its options were: ${note}`,
-    place && `${place[0]!.toUpperCase()}${place.slice(1)}.`,
-  ]);
+  const position = `step ${step} of ${saved.steps.length}`;
+  if (!namesEvent) return `in ${position}, ${text}`;
+  const event = findEventNumber(saved, saved.steps[step - 1]!.id);
+  return `in ${position} (event ${event} of the saved run), ${text}`;
 }

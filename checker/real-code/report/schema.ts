@@ -1,4 +1,9 @@
-/** Defines the reports of `test` and of its `replay`. Their screens, pages and JUnit XML show nothing else, but for the runs. */
+/**
+ * Defines report.json, for `quorate test` and for `quorate replay` with an adapter.
+ *
+ * Scripts depend on these field names, so some keep older terms. `answer` is the verdict, `sweep` is systematic
+ * fault injection, a `recovery` is a liveness check, and `incidents` are the checks of a rejoining follower.
+ */
 
 import Type from "typebox";
 
@@ -14,21 +19,21 @@ import {
 
 const textsSchema = Type.Array(Type.String());
 
-const answerSchema = stringEnum("pass", "fail", "unknown");
+const verdictSchema = stringEnum("pass", "fail", "unknown");
 
 const adapterFields = {
   /** The name of the adapter's program, without any argument. */
   command: textsSchema,
-  /** The name in its answer to "hello". */
+  /** The name in its response to "hello". */
   name: Type.Optional(Type.String()),
 };
 
-/** The most elections, and the most ticks until the lasting leader was elected, in this many recoveries. */
+/** The most elections and the most ticks that it took to elect a stable leader, over `runs` liveness checks. */
 const worstCaseFields = { runs: countSchema, elections: countSchema, ticks: countSchema };
 
 const failureSchema = strictObject({
   property: propertySchema,
-  /** It is "unknown" if no replay has shown the failure again. */
+  /** "unknown" if no replay has reproduced the failure. */
   verdict: stringEnum("violated", "unknown"),
   reason: Type.String(),
   /** The number of runs that ended in it, and the steps that the search had taken when the first did. */
@@ -38,8 +43,12 @@ const failureSchema = strictObject({
   /** The length of the saved run, and its path. */
   steps: countSchema,
   file: Type.Optional(Type.String()),
-  /** It is false if a limit has ended the shrinking. */
+  /** False if a limit stopped the shrinker. */
   isShrunk: Type.Optional(Type.Boolean()),
+  /** The tags that the adapter reported in the saved run. */
+  tags: Type.Optional(textsSchema),
+  /** The files of `--known` that may show the same bug, although they did not suppress this failure. */
+  resembles: Type.Optional(textsSchema),
 });
 export type ReportedFailure = InferReadonly<typeof failureSchema>;
 
@@ -75,7 +84,7 @@ export const testReportSchema = createDocumentSchema(
   "The result of quorate test: what a search has found in a library's real code.",
   {
     /** "pass" means that no violation was found. */
-    answer: answerSchema,
+    answer: verdictSchema,
     ...adapterFields,
     seed: countSchema,
     maxRounds: Type.Optional(countSchema),
@@ -86,7 +95,7 @@ export const testReportSchema = createDocumentSchema(
     earlyEnd: Type.Optional(
       stringEnum("first", "time", "interrupted", "memory", "ended", "hang", "deaths"),
     ),
-    /** A limit has cut recoveries short, and not even the oldest could be finished. */
+    /** A limit interrupted some liveness checks, and there was no time to finish the longest. */
     hasCutRecovery: Type.Optional(Type.Boolean()),
     failures: Type.Array(failureSchema),
     /** The failures of `--known`, each with the number of runs that ended in it. */
@@ -97,14 +106,19 @@ export const testReportSchema = createDocumentSchema(
           reason: Type.String(),
           runs: countSchema,
           file: Type.String(),
+          /** The tags in today's replay of the file. It suppresses only runs that have all of them. */
+          tags: Type.Optional(textsSchema),
         }),
       ),
     ),
-    /** The files of `--known` whose steps no longer fail. They have excused nothing. */
+    /** The number of runs without a violation, and how many of those had each tag. */
+    passingRuns: Type.Optional(countSchema),
+    passingRunsByTag: Type.Optional(Type.Record(Type.String(), countSchema)),
+    /** The files of `--known` whose steps no longer fail. They have suppressed nothing. */
     lapsedFiles: Type.Optional(textsSchema),
     /** The runs that earlier searches have left in the same folder. */
     earlierFiles: Type.Optional(textsSchema),
-    /** What the answers have shown. A command without an effect does not count. */
+    /** What the responses have shown. A command without an effect does not count. */
     exercised: strictObject({
       elections: countSchema,
       writes: countSchema,
@@ -119,7 +133,7 @@ export const testReportSchema = createDocumentSchema(
     }),
     /** Leaders were restarted again and again, and no restart has changed any member. */
     hasIdleRestarts: Type.Optional(Type.Boolean()),
-    /** The risky situations that this adapter could show, and how often each has come about. */
+    /** The risky situations that this adapter could show, and how often each was reached. */
     situations: Type.Array(strictObject({ name: Type.String(), count: countSchema })),
     /** How often each scripted action, such as electing a chosen member, reached its goal. */
     actions: Type.Optional(
@@ -141,22 +155,22 @@ export const testReportSchema = createDocumentSchema(
     messages: Type.Record(Type.String(), countSchema),
     recoveries: strictObject({
       ...worstCaseFields,
-      /** Those that did not end, but were excused by `--skip` or the adapter's `limits`. */
+      /** The clusters that got stuck in a way that `--skip` or the adapter's `limits` allow. */
       stuck: countSchema,
-      /** Those that were not judged to their end, since a change of members may have cost the quorum. */
+      /** The checks that we gave up, because a membership change may have left the running members no quorum. */
       abandoned: Type.Optional(countSchema),
     }),
     /** The recoveries after a follower was cut off and returned, and in how many the leader was deposed. */
     incidents: strictObject({ ...worstCaseFields, deposed: countSchema }),
     /** The properties that were checked. */
     checked: Type.Array(propertySchema),
-    /** Properties, faults and requests that were left out, with the reason. */
+    /** Properties, faults and requests that were not checked, with the reason. */
     notChecked: Type.Array(strictObject({ names: textsSchema, reason: Type.String() })),
-    /** The optional fields that some answer has had. */
+    /** The optional fields that some response included. */
     fields: Type.Optional(textsSchema),
-    /** Fields of the answers that the protocol does not have. */
+    /** Fields of the responses that are not in the protocol. */
     unknownFields: textsSchema,
-    /** Some runs without a failure are repeated, to see whether the adapter is deterministic. */
+    /** Some runs without a failure are replayed, to see whether the adapter is deterministic. */
     repeats: strictObject({
       runs: countSchema,
       differing: countSchema,
@@ -170,18 +184,20 @@ export type TestReport = InferReadonly<typeof testReportSchema>;
 
 const replayedRunSchema = strictObject({
   file: Type.String(),
-  answer: answerSchema,
-  /** The property of the saved failure. If the steps now violate another one, `reason` names that. */
-  property: propertySchema,
+  answer: verdictSchema,
+  /** The saved failure's property, unless the file is unreadable. If another one fails today, `reason` names it. */
+  property: Type.Optional(propertySchema),
   verdict: stringEnum("violated", "unknown", "none found"),
   reason: Type.String(),
-  /** How often the saved steps were repeated, and the size of the search near them. */
+  /** How often the saved steps were replayed, and how many steps the search of their variations took. */
   replays: countSchema,
   nearbySteps: countSchema,
-  /** In what the replay differs from the saved run. */
+  /** How the replay differs from the saved run. */
   differences: textsSchema,
-  /** Where `--shrink` or `--out` has saved the run that fails today. */
+  /** Where `--shrink`, `--record` or `--out` has saved today's run. */
   savedAs: Type.Optional(Type.String()),
+  /** The HTML report of the run that fails today. Only `--out` writes one. */
+  page: Type.Optional(Type.String()),
 });
 export type ReplayedRun = InferReadonly<typeof replayedRunSchema>;
 
@@ -189,7 +205,7 @@ export const replayReportSchema = createDocumentSchema(
   "quorate-test-replay",
   "The result of quorate replay with an adapter: which saved failures are still there.",
   {
-    answer: answerSchema,
+    answer: verdictSchema,
     ...adapterFields,
     results: Type.Array(replayedRunSchema),
     run: runTimingsSchema,

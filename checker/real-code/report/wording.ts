@@ -9,10 +9,9 @@ import { toPlainLine } from "#traces/util/escape.ts";
 import { endSentence, formatCountWithNoun, formatDuration, truncate } from "#traces/util/format.ts";
 import { quoteForShell } from "#traces/util/shell.ts";
 import type { ReportedFailure, TestReport } from "./schema.ts";
+import { describeResemblance } from "./summary/known-failures.ts";
 import { describeUnreachedGoal } from "./summary/not-reached.ts";
 import { formatAmount, formatClusterSizes } from "./summary/quantities.ts";
-
-export { listSummarySections as listCoverage } from "./summary/summary.ts";
 
 const maxReasonLength = 300;
 
@@ -60,13 +59,18 @@ export function describeFailure({
   reason,
   replays,
   isShrunk,
-}: Pick<ReportedFailure, "property" | "reason" | "replays" | "isShrunk">): string {
-  const text = `${property}: ${endSentence(truncate(reason, maxReasonLength))} ${describeReplays(replays)}`;
+  resembles = [],
+}: Pick<ReportedFailure, "property" | "reason" | "replays" | "isShrunk" | "resembles">): string {
+  const sentences = [
+    `${property}: ${endSentence(truncate(reason, maxReasonLength))}`,
+    describeReplays(replays),
+  ];
   // Shrinking needs a failure that reproduces, so the advice would not help otherwise.
   const mayReproduce = replays.count === 0 || replays.reproduced > 0;
-  return isShrunk === false && mayReproduce
-    ? `${text} The run is not fully shrunk: "replay --shrink" does that.`
-    : text;
+  if (isShrunk === false && mayReproduce)
+    sentences.push('The run is not fully shrunk: "replay --shrink" does that.');
+  if (resembles.length > 0) sentences.push(describeResemblance(property, resembles));
+  return sentences.join(" ");
 }
 
 function describeReplays({ count, reproduced }: Replays): string {

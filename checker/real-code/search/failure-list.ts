@@ -1,120 +1,170 @@
 /**
- * Sorts the failing runs of a search into failures, and has each new one investigated. Three kinds of run are only
- * *suspects* at first. A cluster that seems stuck may merely be slow, a process that dies ends all of its runs, and
- * a recovery that a limit has cut short may have been stuck.
+ * Groups the failing runs of a search into failures, and has each new failure confirmed and shrunk.
+ *
+ * One bug can fail hundreds of runs, and the user wants one report of it, or none if it is in `--known`.
+ * Most runs can be classified at once. Four kinds need another replay first, and wait in a queue:
+ *
+ * - A cluster that seems stuck may only be slow.
+ * - A process that dies ends all the runs that it hosts, but only one of them killed it.
+ * - A liveness check that a limit interrupted may have been stuck.
+ * - A run that resembles a known failure may turn out to have the same shape once it is shrunk.
  */
 
-import {
-  covers,
-  identifyRun,
-  identifySavedRun,
-  type FailureIdentity,
-} from "#checker/real-code/failures/identity.ts";
 import {
   adaptOptions,
   investigate,
   livenessTimeouts,
-  reproduceRun,
+  replayRepeatedly,
   violationOf,
   type Failure,
   type InvestigationOptions,
 } from "#checker/real-code/failures/investigate.ts";
+import { matchesKey } from "#checker/real-code/failures/key-pattern.ts";
 import { Replayer } from "#checker/real-code/failures/replayer.ts";
-import type { SavedFile } from "#checker/real-code/failures/saved-files.ts";
+import {
+  computeSignature,
+  describeSymptom,
+  hasSymptom,
+  isMatchedByShape,
+  isSameViolation,
+  suppresses,
+  type FailureSignature,
+} from "#checker/real-code/failures/signature.ts";
+import type { PropertyName } from "#checker/real-code/run/properties.ts";
 import type { Run } from "#checker/real-code/run/run.ts";
 import { isConfirmed } from "#checker/verdict/real-code.ts";
 import type { Limits } from "#checker/core/explore/limits.ts";
 import type { Statistics } from "./statistics.ts";
 
-export type FailureListener = (failure: Failure, stage: "found" | "investigated") => void;
-
-export interface KnownFile extends SavedFile {
-  /** The open bugs that its steps trigger. */
-  readonly triggered?: readonly string[];
+/** A saved run of `--known` that has failed in today's replay. It is plain data, like its signature. */
+export interface KnownFailure {
+  readonly path: string;
+  readonly property: PropertyName;
+  readonly reason: string;
+  readonly signature: FailureSignature;
 }
 
-/** A failure that the user has accepted. The search counts the runs that end in it, and goes on. */
-export interface KnownFailure extends SavedFile {
-  readonly identity: FailureIdentity;
+export interface CountedKnownFailure extends KnownFailure {
+  /** How many runs of the search it has suppressed. */
   runs: number;
 }
 
 export interface FailureOptions {
-  /** Is called when a failure is found, and again when it has been investigated. */
-  readonly onFailure: FailureListener;
-  /** The failures that are only counted. */
-  readonly known?: readonly KnownFile[];
-  /** If set, whatever this does not cover is ignored. */
-  readonly sought?: FailureIdentity | undefined;
+  /** Called as soon as a failure is found, so that it can be saved, and again after it has been shrunk. */
+  readonly onFailure: (failure: Failure, stage: "found" | "investigated") => void;
+  readonly known?: readonly KnownFailure[];
+  /** If set, violations whose key does not match this pattern are ignored. See key-pattern.ts. */
+  readonly keyPattern?: string | undefined;
 }
 
-/** Each death costs the start of a process. */
-const maxDeaths = 100;
-/** A failure that did not come back is tried again with this many later runs. */
+/** Each crash costs the start of a new process, so a search that has found a failure stops after this many. */
+const maxProcessCrashes = 100;
+/** If this many runs have all failed while their members started, the adapter is broken and we stop. */
+const maxFailedStarts = 20;
+/** If a failure does not reproduce, we try again with a later run that shows it, up to this many times. */
 const maxInvestigations = 5;
-/** Panics whose texts all differ would otherwise take all the time. */
+/** Without this limit, a panic whose message differs in every run would use up all the time. */
 const maxFailuresPerProperty = 10;
 
 export class FailureList {
   readonly failures: Failure[] = [];
-  readonly known: readonly KnownFailure[];
+  readonly known: readonly CountedKnownFailure[];
+  /** How often a process of the adapter has died or hung. */
   deaths = 0;
-  /** Of the recoveries that a limit has cut short, the one that had lasted longest, until it has been finished. */
+  /** The longest liveness check that a limit interrupted. `examineRest` finishes it, and clears this. */
   oldestCut: Run | undefined;
 
   #hasHung = false;
+  /** How many runs have failed before their first step. */
+  #failedStarts = 0;
+  readonly #investigationCounts = new Map<Failure, number>();
   readonly #uninvestigated: Failure[] = [];
-  readonly #investigations = new Map<Failure, number>();
-  /** The first run that seems stuck in each new way. */
-  readonly #stuck = new Map<string, Run>();
-  /** The runs that were in a process when it died. */
-  readonly #bystanders: Run[] = [];
+  /** The first run that seems stuck, for each key. */
+  readonly #stuckRuns = new Map<string, Run>();
+  /** The runs that a process was hosting when it died. */
+  readonly #crashSuspects: Run[] = [];
+  /** Failures that resemble a known one. They are reported only if they still differ after shrinking. */
+  readonly #lookalikes: Failure[] = [];
 
   constructor(
     private options: InvestigationOptions & FailureOptions,
     private readonly statistics: Statistics,
   ) {
-    this.known = (options.known ?? []).map((file) => ({
-      ...file,
-      identity: identifySavedRun(file.saved, file.triggered),
-      runs: 0,
-    }));
+    this.known = (options.known ?? []).map((known) => ({ ...known, runs: 0 }));
   }
 
+  /** True if some queue holds work for `investigateNew`. */
   get hasNew(): boolean {
-    return this.#uninvestigated.length + this.#stuck.size + this.#bystanders.length > 0;
+    const queues = [this.#uninvestigated, this.#crashSuspects, this.#lookalikes];
+    return this.#stuckRuns.size > 0 || queues.some(({ length }) => length > 0);
   }
 
   findReasonToGiveUp(): "hang" | "deaths" | null {
     if (this.#hasHung) return "hang";
-    return this.deaths >= maxDeaths && this.failures.length > 0 ? "deaths" : null;
-  }
-
-  /** @param isShared - Whether other runs were in the same process. */
-  add(run: Run, steps: number, isShared: boolean): void {
-    const { key, isStuck, death } = run.violation!;
-    if (death !== undefined && isShared) this.#bystanders.push(run);
-    else if (!isStuck || this.#isEstablished(identifyRun(run))) this.#register(run, steps);
-    else if (!this.#stuck.has(key)) this.#stuck.set(key, run);
-  }
-
-  /** Notes a run that a limit has ended. */
-  addCut(run: Run): void {
-    if (measureRecovery(run) > measureRecovery(this.oldestCut)) this.oldestCut = run;
+    const neverStarts =
+      this.#failedStarts >= maxFailedStarts && this.#failedStarts === this.statistics.runs;
+    if (neverStarts) return "deaths";
+    return this.deaths >= maxProcessCrashes && this.failures.length > 0 ? "deaths" : null;
   }
 
   /**
-   * Examines what the end of a search has left open. A stuck recovery lasts far longer than any other, so a
-   * limit may cut all of those, and the oldest is the likeliest to be one.
+   * Adds a run that has a violation.
    *
-   * @throws LimitReachedError, or UsageError if an answer is wrong.
+   * @param steps - How many steps the search has taken so far.
+   * @param isShared - Whether the same process was hosting other runs.
+   */
+  add(run: Run, steps: number, isShared: boolean): void {
+    const { key, isStuck, death } = run.violation!;
+    if (run.steps.length === 0) this.#failedStarts += 1;
+
+    if (death !== undefined && isShared) this.#crashSuspects.push(run);
+    else if (isStuck && !this.#isExplained(run)) this.#stuckRuns.getOrInsert(key, run);
+    else this.#classify(run, steps);
+  }
+
+  /** Adds a run that a limit has interrupted. */
+  addCut(run: Run): void {
+    if (countLivenessSteps(run) > countLivenessSteps(this.oldestCut)) this.oldestCut = run;
+  }
+
+  /**
+   * Empties the queues. With `stopsAtFirst`, it skips the slow replays once a failure is confirmed.
+   *
+   * @throws LimitReachedError, or UsageError if a response is invalid.
+   */
+  async investigateNew(steps: number, stopsAtFirst: boolean): Promise<void> {
+    if (this.#crashSuspects.length > 0) this.#classify(await this.#findCauseOfCrash(), steps);
+    this.#crashSuspects.length = 0;
+
+    while (this.hasNew) {
+      const failure = this.#uninvestigated.shift();
+      if (failure !== undefined) {
+        await this.#investigate(failure);
+      } else if (stopsAtFirst && this.failures.some(isConfirmed)) {
+        this.#stuckRuns.clear();
+        this.#lookalikes.length = 0;
+      } else if (this.#lookalikes.length > 0) {
+        await this.#examineLookalike();
+      } else {
+        await this.#examineStuckRun(steps);
+      }
+    }
+  }
+
+  /**
+   * Finishes what the end of the search has left open.
+   *
+   * A stuck liveness check lasts far longer than one that succeeds, so a short search could interrupt every
+   * stuck one and pass. To prevent that, we replay the longest interrupted check to its end.
+   *
+   * @throws LimitReachedError, or UsageError if a response is invalid.
    */
   async examineRest(steps: number, stopsAtFirst: boolean, limits: Limits): Promise<void> {
     this.options = { ...this.options, limits };
     if (this.oldestCut !== undefined) {
       const { setup, steps: taken, recovery } = this.oldestCut;
       const schedule = { setup, steps: taken.slice(0, recovery!.start), recovery: recovery!.plan };
-      limits.progress.note("finishing the last recovery");
+      limits.progress.note("finishing the last liveness check");
       const [run] = await Replayer.use(
         { ...this.options, livenessTimeouts: livenessTimeouts.search },
         (replayer) => replayer.replay([schedule]),
@@ -125,84 +175,93 @@ export class FailureList {
     await this.investigateNew(steps, stopsAtFirst);
   }
 
-  /** @throws LimitReachedError, or UsageError if an answer is wrong. */
-  async investigateNew(steps: number, stopsAtFirst: boolean): Promise<void> {
-    if (this.#bystanders.length > 0) this.#register(await this.#findCauseOfDeath(), steps);
-    this.#bystanders.length = 0;
-
-    const isOver = (): boolean => stopsAtFirst && this.failures.some(isConfirmed);
-    while (this.hasNew) {
-      const failure = this.#uninvestigated.shift();
-      if (failure === undefined) await this.#examineStuckRun(steps, isOver());
-      else await this.#investigate(failure);
-    }
-  }
-
-  /** Returns the failures, with the suspects that a limit has left unexamined. */
+  /** Returns all failures. Runs that a limit has left in a queue are included, as unconfirmed failures. */
   finish(steps: number): Failure[] {
-    for (const run of [...this.#bystanders.slice(0, 1), ...this.#stuck.values()])
-      this.#register(run, steps);
+    for (const run of [...this.#crashSuspects.slice(0, 1), ...this.#stuckRuns.values()])
+      this.#classify(run, steps);
+    for (const failure of this.#lookalikes)
+      if (!this.#countAsEarlierFailure(failure.run)) this.#report(failure, "found");
     return this.failures;
   }
 
-  /** Until a failure has been shrunk, it is not known which of its circumstances matter. */
-  #find(identity: FailureIdentity): Failure | undefined {
-    return (
-      this.failures.find(({ run }) => covers(identifyRun(run), identity)) ??
-      this.#uninvestigated.find((failure) => violationOf(failure).key === identity.key)
-    );
+  /** Tests whether a known or a confirmed failure accounts for this run, so that it needs no replay. */
+  #isExplained(run: Run): boolean {
+    if (this.#listSuppressors(run).length > 0) return true;
+    const earlier = this.#findEarlierFailure(run);
+    return earlier !== undefined && isConfirmed(earlier);
   }
 
-  #listKnown(identity: FailureIdentity): KnownFailure[] {
-    return this.known.filter((known) => covers(known.identity, identity));
-  }
-
-  #isEstablished(identity: FailureIdentity): boolean {
-    const failure = this.#find(identity);
-    return failure === undefined ? this.#listKnown(identity).length > 0 : isConfirmed(failure);
-  }
-
-  /** @param isRepeat - Whether the run is itself a replay that has confirmed its failure. */
-  #register(run: Run, steps: number, isRepeat = false): void {
-    const { property, death } = run.violation!;
+  /** @param isReplay - True if the run is itself a replay that has confirmed its violation. */
+  #classify(run: Run, steps: number, isReplay = false): void {
+    const { property, key, death } = run.violation!;
     if (death !== undefined) this.deaths += 1;
     if (death?.isHang) this.#hasHung = true;
-    // A member that has panicked cannot go on, so its run has ended even if the user has left that out.
-    if (this.options.skip.includes(property)) return;
 
-    const identity = identifyRun(run);
-    const { sought } = this.options;
-    if (sought !== undefined && !covers(sought, identity)) return;
-    const known = this.#listKnown(identity);
-    for (const each of known) each.runs += 1;
-    if (known.length > 0) return;
+    const { skip, keyPattern } = this.options;
+    // A panic ends its run even with `--skip NoPanic`, because the member cannot continue.
+    if (skip.includes(property)) return;
+    if (keyPattern !== undefined && !matchesKey(keyPattern, key)) return;
+    if (this.#countAsKnown(run) || this.#countAsEarlierFailure(run)) return;
 
-    const earlier = this.#find(identity);
-    if (earlier !== undefined) return this.#countAgain(earlier, run);
-    const similar = this.failures.filter((each) => violationOf(each).property === property);
-    if (similar.length >= maxFailuresPerProperty) return;
-
-    const replays = { count: Number(isRepeat), reproduced: Number(isRepeat) };
+    const replays = { count: Number(isReplay), reproduced: Number(isReplay) };
     const failure = { run, replays, isShrunk: false, runs: 1, foundAfter: steps };
-    this.failures.push(failure);
-    this.#uninvestigated.push(failure);
-    this.options.onFailure(failure, "found");
+    const mayBeKnown = this.known.some(
+      ({ signature }) => signature.key === key && isMatchedByShape(signature),
+    );
+    if (mayBeKnown) this.#lookalikes.push(failure);
+    else if (this.#report(failure, "found")) this.#uninvestigated.push(failure);
   }
 
-  #countAgain(failure: Failure, run: Run): void {
+  /** Returns false if the failure is dropped, because its property has too many already. */
+  #report(failure: Failure, stage: "found" | "investigated"): boolean {
+    const { property } = violationOf(failure);
+    const others = this.failures.filter((other) => violationOf(other).property === property);
+    if (others.length >= maxFailuresPerProperty) return false;
+
+    this.failures.push(failure);
+    this.options.onFailure(failure, stage);
+    return true;
+  }
+
+  #countAsKnown(run: Run): boolean {
+    const suppressors = this.#listSuppressors(run);
+    for (const known of suppressors) known.runs += 1;
+    return suppressors.length > 0;
+  }
+
+  #listSuppressors(run: Run): CountedKnownFailure[] {
+    if (this.known.length === 0) return [];
+    const signature = computeSignature(run);
+    return this.known.filter((known) => suppresses(known.signature, signature));
+  }
+
+  /** If the earlier failure is not confirmed, this run may take the place of its run. */
+  #countAsEarlierFailure(run: Run): boolean {
+    const failure = this.#findEarlierFailure(run);
+    if (failure === undefined) return false;
     failure.runs += 1;
-    if (isConfirmed(failure)) return;
+    if (isConfirmed(failure)) return true;
 
     if (this.#uninvestigated.includes(failure)) {
       if (run.schedule.steps.length < failure.run.schedule.steps.length) failure.run = run;
-    } else if (this.#investigations.get(failure)! < maxInvestigations) {
+    } else if ((this.#investigationCounts.get(failure) ?? 0) < maxInvestigations) {
       Object.assign(failure, { run, replays: { count: 0, reproduced: 0 } });
       this.#uninvestigated.push(failure);
     }
+    return true;
+  }
+
+  #findEarlierFailure(run: Run): Failure | undefined {
+    const symptom = describeSymptom(run);
+    return (
+      this.failures.find((failure) => hasSymptom(symptom, describeSymptom(failure.run))) ??
+      // Until a run has been shrunk, we do not know which of its tags matter.
+      this.#uninvestigated.find((failure) => isSameViolation(symptom, describeSymptom(failure.run)))
+    );
   }
 
   async #investigate(failure: Failure): Promise<void> {
-    this.#investigations.set(failure, (this.#investigations.get(failure) ?? 0) + 1);
+    this.#investigationCounts.set(failure, (this.#investigationCounts.get(failure) ?? 0) + 1);
     try {
       await investigate(failure, this.options);
     } finally {
@@ -210,46 +269,56 @@ export class FailureList {
     }
   }
 
-  /** Repeats each run alone. If none kills its process then, the first stands for all, and will not be confirmed. */
-  #findCauseOfDeath(): Promise<Run> {
-    const [first] = this.#bystanders;
+  /**
+   * Shrinking can change the shape of a run, for example by removing members. So without this second
+   * comparison, a saved run might not even suppress the run from which it was shrunk.
+   */
+  async #examineLookalike(): Promise<void> {
+    // It stays in the queue for now, so that `finish` reports it if a limit interrupts us.
+    const failure = this.#lookalikes[0]!;
+    if (!this.#countAsEarlierFailure(failure.run)) {
+      await investigate(failure, this.options);
+      if (!this.#countAsKnown(failure.run)) this.#report(failure, "investigated");
+    }
+    this.#lookalikes.shift();
+  }
+
+  /** Replays each suspect alone. If none kills its process, we return the first, which will stay unconfirmed. */
+  #findCauseOfCrash(): Promise<Run> {
+    const first = this.#crashSuspects[0]!;
     this.options.limits.progress.note("finding the run in which the adapter died");
-    return Replayer.use(adaptOptions(this.options, first!.violation!, true), async (replayer) => {
-      for (const suspect of this.#bystanders) {
+    const options = adaptOptions(this.options, first.violation!, { waitsBriefly: true });
+    return Replayer.use(options, async (replayer) => {
+      for (const suspect of this.#crashSuspects) {
         const [run] = await replayer.replay([suspect.schedule]);
         if (run!.violation?.death === undefined) continue;
-        // The replay has waited only briefly, so its own reason would understate a hang.
+        // The replay waited only briefly, so its own message would understate how long a hang lasts.
         if (run!.violation.key === suspect.violation!.key) run!.violation = suspect.violation;
         return run!;
       }
-      return first!;
+      return first;
     });
   }
 
-  /** Repeats a run that seemed stuck with full patience. If it then recovers, that is one more recovery. */
-  async #examineStuckRun(steps: number, isNeedless: boolean): Promise<void> {
-    const [key, suspect] = [...this.#stuck][0]!;
-    if (!isNeedless) {
-      this.options.limits.progress.note("waiting for a slow recovery");
-      const judged = await this.#waitLonger(suspect);
-      if (judged.violation === undefined) this.statistics.addRecovery(judged);
-      else this.#register(judged, steps, judged !== suspect && judged.violation.key === key);
-    }
-    this.#stuck.delete(key);
-  }
+  /** Replays a run that seemed stuck with the full liveness timeout. */
+  async #examineStuckRun(steps: number): Promise<void> {
+    const [key, suspect] = [...this.#stuckRuns][0]!;
+    this.options.limits.progress.note("waiting for a slow cluster to recover");
 
-  /** Returns the suspect itself if every replay recovers quickly, which only an adapter with threads can cause. */
-  async #waitLonger(suspect: Run): Promise<Run> {
-    let judged = suspect;
-    await reproduceRun(suspect.schedule, adaptOptions(this.options, suspect.violation!), (run) => {
+    // With threads in the adapter, every replay may recover quickly. The suspect then stays unconfirmed.
+    let result = suspect;
+    const options = adaptOptions(this.options, suspect.violation!);
+    await replayRepeatedly(suspect.schedule, options, (run) => {
       const isSlow = run.steps.length > suspect.steps.length;
-      if (run.violation !== undefined || isSlow) judged = run;
-      return judged !== suspect;
+      if (run.violation !== undefined || isSlow) result = run;
+      return result !== suspect;
     });
-    return judged;
+
+    if (result.violation === undefined) this.statistics.addRecovery(result);
+    else this.#classify(result, steps, result !== suspect && result.violation.key === key);
+    this.#stuckRuns.delete(key);
   }
 }
 
-/** Returns the number of steps that a run has spent in its recovery. */
-const measureRecovery = (run: Run | undefined): number =>
+const countLivenessSteps = (run: Run | undefined): number =>
   run?.recovery === undefined ? 0 : run.steps.length - run.recovery.start;

@@ -1,26 +1,20 @@
-/** What a failure keeps of a panic, which panics are the same, and the failures that a user has accepted. */
+/** Tests that `--known` suppresses the bugs that it names, and no others. */
 
-import { readFileSync, readdirSync, writeFileSync } from "node:fs";
+import { copyFileSync, readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
+import { range } from "es-toolkit";
 import { expect, test } from "vitest";
 
-import {
-  covers,
-  identifySavedFailure,
-  identifySavedRun,
-  matchesKey,
-} from "#checker/real-code/failures/identity.ts";
 import type { SavedRun } from "#checker/real-code/failures/saved-run.ts";
-import { hideArguments } from "#checker/real-code/protocol/hide-arguments.ts";
-import { parseErrorOutput, readPanic } from "#checker/real-code/protocol/error-output.ts";
+import { containsShape, describeShape } from "#checker/real-code/failures/shape.ts";
+import { suppresses, type FailureSignature } from "#checker/real-code/failures/signature.ts";
 import type { TestReport } from "#checker/real-code/report/schema.ts";
-import { listCoverage } from "#checker/real-code/report/wording.ts";
-import { describePanic } from "#checker/real-code/run/panics.ts";
+import { listKnownFailures } from "#checker/real-code/report/summary/known-failures.ts";
 import type { LivenessGoalName } from "#checker/real-code/run/schedule.ts";
-import { runWithoutDefaults } from "#test/checker/cli/in-process.ts";
 import { extendedTest, slowTest } from "#test/support/suite.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
+import { lookalikeCommand, saveFirstFailure } from "./lookalike-bugs.ts";
 import { ScriptedRun } from "./scripted-run.ts";
 import {
   searchToy,
@@ -32,102 +26,159 @@ import {
   unwrap,
 } from "./toy.ts";
 
-const traceback = (line: string, error: string) =>
-  `Traceback (most recent call last):\n  File "a.py", line 9, in ${line}\n    pass\n${error}`;
+const shape = { stepKinds: ["write", "read"], lastCommand: "read" };
+const otherShape = { stepKinds: ["compact", "read"], lastCommand: "read" };
+const crash = { command: "tick", stack: ["cut (log.go:7)"] };
 
-test.for([
-  [true, "member 1a lacks [] after 300ms", "member f3 lacks [4, -5] after 1.5s"],
-  [true, "no entry at 0xc000123\ngoroutine 7", "no entry at 0x1f\nanother stack"],
-  [true, "peer 6ba7b810-9dad-11d1-80b4-00c04fd430c8", "peer 2"],
-  [false, "no entry 3", "no snapshot 3"],
-  [false, `at ${"/path".repeat(60)}.rs:9:\nno entry`, `at ${"/path".repeat(60)}.rs:9:\nno term`],
-  [false, traceback("step", "raft.Gap: 7"), traceback("step", "KeyError: 7")],
-  [false, traceback("step", "AssertionError"), traceback("restore", "AssertionError")],
-  [false, "AssertionError: \n    at step (a.py:9)", "AssertionError: \n    at restore (a.py:9)"],
-  [false, "KeyError: 7\n    at step (a.py:9)", "KeyError: 7\n    at step (b.py:9)"],
+test.for<[boolean, string, Partial<FailureSignature>, Partial<FailureSignature>]>([
+  [true, "the same shape", {}, {}],
   [
     true,
-    "Error\n at f (/old/a.js:9:1)\n at g (a.js:1)",
-    "Error\n at f (/new/a.js:12:3)\n at h (a.js:2)",
+    "further kinds of step",
+    {},
+    { shape: { ...shape, stepKinds: ["restart", "read", "write"] } },
   ],
-  [
-    true,
-    "RecursionError: too deep\n    at f (a.py:1)",
-    "RecursionError: too deep\n    at g (a.py:5)",
-  ],
-] as const)("%s: %j is the same panic as %j", ([isSame, first, second]) => {
-  expect(describePanic("member 1", first).key === describePanic("member 2", second).key).toBe(
-    isSame,
+  [false, "a missing kind of step", {}, { shape: otherShape }],
+  [false, "another last command", {}, { shape: { ...shape, lastCommand: "write" } }],
+  [false, "another property", { tags: ["a"] }, { tags: ["a"], key: "other" }],
+  [true, "the tag, in another shape", { tags: ["a"] }, { tags: ["a", "b"], shape: otherShape }],
+  [false, "the shape, but not the tag", { tags: ["a"] }, { tags: ["b"] }],
+  [false, "one of two tags", { tags: ["a", "b"] }, { tags: ["a"] }],
+  [true, "the same crash, in another shape", { crash }, { crash, shape: otherShape }],
+  [false, "a crash in another command", { crash }, { crash: { ...crash, command: "read" } }],
+  [false, "a crash on another line", { crash }, { crash: { ...crash, stack: ["cut (log.go:9)"] } }],
+  [false, "the same crash, but not the tag", { crash, tags: ["a"] }, { crash }],
+])("%s: a known failure suppresses a run with %s", ([expected, , known, run]) => {
+  const base = { key: "key", tags: [], shape };
+  expect(suppresses({ ...base, ...known }, { ...base, ...run })).toBe(expected);
+});
+
+test("a cluster that is stuck with a member down, or on one goal, matches none without that", () => {
+  const describeStuckRun = (down: number[], tasks: LivenessGoalName[]) => {
+    const run = new ScriptedRun();
+    run.take("propose", 1, {});
+    run.stopFaults();
+    const saved = run.finish(down);
+    return describeShape({ ...saved, recovery: { ...saved.recovery!, tasks } });
+  };
+  const plain = describeStuckRun([], []);
+  for (const special of [describeStuckRun([3], []), describeStuckRun([], ["change"])])
+    expect([containsShape(special, plain), containsShape(plain, special)]).toStrictEqual([
+      true,
+      false,
+    ]);
+});
+
+const searchWithKnown = (known: string, ...switches: string[]) =>
+  searchWithAdapter("--steps 3000 --known", lookalikeCommand(...switches), known);
+
+slowTest(
+  "a tag suppresses only its own bug, even if the file is older than the tag",
+  async (context) => {
+    const known = await saveFirstFailure(context, lookalikeCommand("staleAfterRestart"));
+
+    const alone = await searchWithKnown(known, "staleAfterRestart", "tags");
+    expect(alone).toMatchObject({ code: 0, known: [{ tags: ["read after restart"] }] });
+    expect(alone.known![0]!.runs).toBeGreaterThan(0);
+
+    const both = await searchWithKnown(known, "staleAfterRestart", "staleAfterCompact", "tags");
+    expect(both.failures).toMatchObject([{ property: "LinearizableReads", verdict: "violated" }]);
+    expect(both.failures[0]!.resembles).toBeUndefined();
+  },
+);
+
+slowTest(
+  "without a tag, a failure of another shape is reported as resembling the known one",
+  async (context) => {
+    const known = await saveFirstFailure(context, lookalikeCommand("staleAfterRestart"));
+    const alone = await searchWithKnown(known, "staleAfterRestart");
+    expect(alone.code).toBe(0);
+    expect(alone.known![0]!.runs).toBeGreaterThan(0);
+
+    const both = lookalikeCommand("staleAfterRestart", "staleAfterCompact");
+    const { code, out } = await testAdapter("--steps 3000 --known", both, known);
+    expect(unwrap(out)).toMatch(
+      /resembles the known failure .* A tag from the adapter .* would settle/,
+    );
+    expect(code).toBe(1);
+  },
+);
+
+slowTest("a saved run suppresses the run from which it was shrunk", async (context) => {
+  const command = textbookCommand("plain", "votesTwice");
+  const first = await searchWithAdapter("--first --out", command, createTempDirectory(context));
+  const { file, foundAfter } = first.failures[0]!;
+
+  const second = await searchWithAdapter("--first --steps 3000 --known", command, file!);
+  expect(second.known![0]!.runs).toBeGreaterThan(0);
+  for (const failure of second.failures)
+    expect(failure.foundAfter).toBeGreaterThanOrEqual(foundAfter);
+});
+
+slowTest("a tag that most passing runs have is reported, and a precise one is not", async () => {
+  const search = async (tags: string) =>
+    unwrap(
+      (await testAdapter("--steps 3000 --skip LinearizableReads", lookalikeCommand(tags))).out,
+    );
+  expect(await search("broadTags")).toMatch(/The tag "always" is on (\d+) of the \1 passing runs/);
+  expect(await search("tags")).not.toContain("The tag");
+});
+
+slowTest("a panic keeps the tag of its own response", async (context) => {
+  const known = await saveFirstFailure(context, lookalikeCommand("panicsWhenEmpty"));
+  const report = await searchWithKnown(known, "panicsWhenEmpty", "tags");
+  expect(report).toMatchObject({ code: 0, known: [{ tags: ["empty snapshot"] }] });
+});
+
+for (const [knownBug, newBug] of [
+  ["panicsWhenEmpty", "panicsWhenLong"],
+  ["killedInCompact", "killedInRead"],
+] as const) {
+  extendedTest(
+    `the crash ${knownBug} does not hide ${newBug}, whether or not it is fixed`,
+    async (context) => {
+      const known = await saveFirstFailure(context, lookalikeCommand(knownBug));
+      const search = (...bugs: string[]) =>
+        searchWithAdapter("--first --steps 3000 --known", lookalikeCommand(...bugs), known);
+
+      expect(await search(newBug)).toMatchObject({ code: 1, lapsedFiles: [known] });
+      expect(await search(knownBug, newBug)).toMatchObject({
+        code: 1,
+        failures: [{ resembles: [known] }],
+      });
+    },
   );
-});
+}
 
-test.for([
-  ["cut (log.py)", "AssertionError: \n    at cut (log.py:23)\n    at receive (raft.py:124)"],
-  [
-    "cut (a.py)",
-    `${traceback("parse", "KeyError: 7")}\nDuring handling of that:\n${traceback("cut", "AssertionError")}`,
-  ],
-  [
-    "raft.Log.lambda$cut$ (Log.java)",
-    "java.lang.RuntimeException: x\n    at raft.Pool.run(Pool.java:1)\nCaused by: java.lang.NullPointerException\n    at java.base/java.util.Objects.requireNonNull(Objects.java:220)\n    at raft.Log.lambda$cut$3(Log.java:62)",
-  ],
-  [
-    "a.io/raft/v3.(*log).cut.func (log.go)",
-    "gap\n    at log.(*Logger).Panicf (log.go:1)\n    at a.io/raft/v3.(*DefaultLogger).Panicf (logger.go:2)\n    at a.io/raft/v3.(*log).cut.func2.1 (log.go:3)",
-  ],
-  [
-    "main.(*log).cut (log.go)",
-    "gap\ngoroutine 1 [running]:\nmain.respond.func1()\n\t/a/main.go:1 +0x1\npanic({0x1, 0x2})\n\t/go/panic.go:2 +0x1\nmain.(*log).cut(0xc0)\n\t/a/log.go:3 +0x1d",
-  ],
-  ["log.rs", "explicit panic\n    at core/log.rs:96"],
-  [
-    "Log.cut (log.mjs)",
-    "Error\n    at assert (file:///a/util.mjs:1:2)\n    at Array.map (<anonymous>)\n    at async Log.cut [as trim] (file:///a (b)/log.mjs:3:4)",
-  ],
-  ["log.mjs", "Error\n    at file:///a/log.mjs:3:4"],
-  [undefined, "no answer\n    at example.com:5432"],
-] as const)("the place %s is found in a stack", ([place, text]) => {
-  expect(readPanic(text).place).toBe(place);
-});
+for (const replays of [
+  { count: 0, reproduced: 0 },
+  { count: 10, reproduced: 1 },
+]) {
+  slowTest(
+    `a file with ${replays.reproduced} of ${replays.count} replays suppresses nothing unless it fails today`,
+    async (context) => {
+      const known = await saveFirstFailure(context, lookalikeCommand("staleAfterRestart"));
+      const saved = JSON.parse(readFileSync(known, "utf8")) as SavedRun;
+      writeFileSync(known, JSON.stringify({ ...saved, replays }));
+      expect(await searchWithKnown(known, "staleAfterCompact")).toMatchObject({
+        code: 1,
+        lapsedFiles: [known],
+      });
+    },
+  );
+}
 
-test.for([
-  ["cut (a.py)", `a log\n${traceback("cut", "AssertionError")}`],
-  ["main.cut (log.go)", "panic: gap\n\ngoroutine 1 [running]:\nmain.cut(...)\n\t/a/log.go:3"],
-  ["log.rs", "thread 'main' panicked at src/log.rs:3:5:\nexplicit panic"],
-  ["cut (a.js)", "Error: logged\n    at f (a.js:1:1)\nError: gap\n    at cut (a.js:2:1)"],
-  [undefined, "Error: logged\n    at f (a.js:1:1)\nTypeError: gap"],
-] as const)("the place %s is found in the output of a process that dies", ([place, output]) => {
-  expect(parseErrorOutput(output).place).toBe(place);
-});
+slowTest("200 known runs are replayed in one process", async (context) => {
+  const run = await saveFirstFailure(context, lookalikeCommand("staleAfterRestart"));
+  const known = createTempDirectory(context);
+  for (const i of range(200)) copyFileSync(run, join(known, `${i}.json`));
 
-test.for([
-  [true, "Error: no leader", ["leader"], "Error: no leader", []],
-  [true, "Error: no leader", [], "Error: no leader", ["leader", "Error"]],
-  [true, "Error: sesame refused", ["sesame"], "Error: swordfish refused", ["swordfish"]],
-  [false, "Error: sesame refused", ["sesame"], "Error: sesame expired", ["sesame"]],
-  [false, "Error: no leader", [], "Error: no quorum", ["quorum"]],
-  [false, "KeyError: 7", ["KeyError"], "TypeError: 7", []],
-] as const)("%s: %j, saved with %j, is %j with %j", ([isSame, then, oldArgs, now, newArgs]) => {
-  const describeWith = (text: string, args: readonly string[]) =>
-    describePanic("member 1", text, hideArguments(text, ["run", ...args]));
-  const saved = identifySavedFailure(describeWith(then, oldArgs) as unknown as SavedRun);
-  expect(matchesKey(saved, describeWith(now, newArgs).key)).toBe(isSame);
-});
-
-slowTest("two assertions without a text are two failures", async (context) => {
-  const [both, known] = [createTempDirectory(context), createTempDirectory(context)];
-  const asserts = (...names: string[]) => soloCommand("asserts", ...names);
-  const found = await searchWithAdapter("--steps 2000 --out", asserts("first", "second"), both);
-  expect(found.failures.map(({ reason }) => reason).sort()).toStrictEqual([
-    "member 1 panicked in first (solo.mjs): Error",
-    "member 1 panicked in second (solo.mjs): Error",
-  ]);
-
-  await searchWithAdapter("--first --out", asserts("first"), known);
-  const search = (command: string[]) => searchWithAdapter("--steps 2000 --known", command, known);
-  expect((await search(asserts("first", "Error"))).failures).toStrictEqual([]);
-  expect((await search(asserts("second"))).failures).toHaveLength(1);
-  expect((await runWithoutDefaults("replay", known, "--", ...asserts("second"))).code).toBe(0);
+  const starts = join(createTempDirectory(context), "starts");
+  const command = lookalikeCommand("staleAfterRestart", "tags", `starts=${starts}`);
+  const report = await searchWithAdapter("--steps 1 --known", command, known);
+  expect(report.known).toHaveLength(200);
+  // The second process is that of the search.
+  expect(readFileSync(starts, "utf8")).toBe("started\n".repeat(2));
 });
 
 slowTest("a known panic is counted, and hides no other", async (context) => {
@@ -141,7 +192,7 @@ slowTest("a known panic is counted, and hides no other", async (context) => {
     known,
   );
   expect(unwrap(out)).toMatch(
-    /^No new violation found .* Known NoPanic in \d+ runs \(.*NoPanic\.json\)/,
+    /^No new violation found .* - \S*NoPanic\.json: NoPanic, seen in \d+ runs/,
   );
   expect(code).toBe(0);
 
@@ -170,7 +221,7 @@ slowTest("a known failure that is fixed hides no new bug with its property", asy
   const { out } = await testToy(options, ["forgets-log"], known);
   const report = JSON.parse(out) as TestReport;
   expect(report.lapsedFiles).toStrictEqual([join(known, "LeaderCompleteness.json")]);
-  expect(listCoverage(report)["Known"]).toStrictEqual([expect.stringContaining("no longer fails")]);
+  expect(listKnownFailures(report)).toStrictEqual([expect.stringContaining("no longer fails")]);
   expect(report.failures).toContainEqual(
     expect.objectContaining({ property: "LeaderCompleteness" }),
   );
@@ -187,29 +238,8 @@ slowTest("a bug that only lies near a known failure is new", async (context) => 
   expect(report.failures).toMatchObject([{ property: "ElectionSafety" }]);
 });
 
-test("a cluster that is stuck with a member down, or after a change, covers none without that", () => {
-  const identifyStuck = (
-    op: "propose" | "remove",
-    down: number[],
-    tasks: LivenessGoalName[] = [],
-  ) => {
-    const run = new ScriptedRun();
-    run.take(op, 1, {});
-    run.stopFaults();
-    const saved = run.finish(down);
-    return identifySavedRun({ ...saved, recovery: { ...saved.recovery!, tasks } });
-  };
-  const plain = identifyStuck("propose", []);
-  const [down, changed] = [identifyStuck("propose", [3]), identifyStuck("remove", [])];
-  expect([covers(plain, down), covers(plain, changed)]).toStrictEqual([true, true]);
-  expect([covers(down, plain), covers(changed, plain)]).toStrictEqual([false, false]);
-  expect([covers(down, changed), covers(changed, down)]).toStrictEqual([false, false]);
-  // A recovery's own request is a change too.
-  expect(covers(changed, identifyStuck("propose", [], ["change"]))).toBe(true);
-});
-
 extendedTest(
-  "a known deadlock after a change of members hides none without one",
+  "a known deadlock after a membership change hides none without one",
   async (context) => {
     const known = createTempDirectory(context);
     const old = ["plain", "changesOnApply", "joinerRefusesVotes"];
@@ -232,63 +262,8 @@ slowTest("a panic that release 1.4 has saved is known too", async () => {
   expect(report.known![0]!.runs).toBeGreaterThan(0);
 });
 
-slowTest("a clean search says that a failure in its folder is an earlier one", async (context) => {
-  const out = createTempDirectory(context);
-  await testAdapter("--first --out", soloCommand("old-bug"), out);
-  const { code, out: screen } = await testAdapter(
-    "--steps 500 --without restart --out",
-    soloCommand("mended"),
-    out,
-  );
-  for (const text of [unwrap(screen), readFileSync(join(out, "index.html"), "utf8")])
-    expect(text).toMatch(/not from this search: .*NoPanic\.json/);
-  expect(code).toBe(0);
-});
-
-slowTest("a panic keeps its whole text and its lines", async (context) => {
-  const out = createTempDirectory(context);
-  const screen = (await testAdapter("--first --out", soloCommand("long-panic"), out)).out;
-  expect(screen).toContain("THE CAUSE");
-  expect(readFileSync(join(out, "junit.xml"), "utf8")).toContain(
-    `${"/a/long/path".repeat(99)}.rs:96:\nTHE CAUSE\n    at a frame`,
-  );
-  expect(readFileSync(join(out, "index.html"), "utf8")).toContain("    at a frame");
-});
-
-for (const oddity of ["tells-in-panic", "tells-in-death"]) {
-  slowTest(`no saved file has an argument of an adapter that ${oddity}`, async (context) => {
-    const out = createTempDirectory(context);
-    const command = soloCommand(oddity, "db://admin:open5esame@host", "--token=swordfish42");
-    expect((await testAdapter("--first --out", command, out)).code).toBe(1);
-
-    const files = readdirSync(out).map((name) => readFileSync(join(out, name), "utf8"));
-    expect(files).toHaveLength(4);
-    for (const text of files) {
-      expect(text).toContain("cannot log in with");
-      expect(text).not.toMatch(/esame|swordfish|tells-in/);
-    }
-  });
-}
-
-test("an argument is hidden in each of its forms, but no word that only begins like it", () => {
-  const command = ["sh", "-c", 'KEY=a"bcdef ./run last 3', import.meta.filename];
-  const text = `bcdef ${JSON.stringify(command[2])} last lastIndex 3 ${import.meta.filename}`;
-  expect(hideArguments(text, command)).toBe(`*** "***" *** lastIndex 3 ${import.meta.filename}`);
-});
-
-test("an argument stays where it names code in a stack, and nowhere else", () => {
-  const command = ["java", "java.base/java.lang=ALL-UNNAMED", "Adapter", "db://me:sesame@host"];
-  const stack =
-    "\n    at Adapter.call(Adapter.java:62)\n    at java.base/java.lang.Thread.run(Thread.java:1)";
-  const data = (secret: string) =>
-    `\n    at f (/${secret}/a.js:1:2)\n    at login (${secret}:5432)`;
-  expect(hideArguments(`java.lang.Error: Adapter${stack}${data("sesame")}`, command)).toBe(
-    `java.lang.Error: ***${stack}${data("***")}`,
-  );
-});
-
-slowTest("a stuck recovery that the limit has cut is finished", async () => {
-  // Each stuck recovery would take more steps than the whole search has.
+slowTest("a stuck liveness check that the limit has interrupted is finished", async () => {
+  // Each stuck liveness check would take more steps than the whole search has.
   const report = await searchToy("--steps 4000 --members 3", [
     "never-catches-up",
     "election-ticks=40",

@@ -1,4 +1,4 @@
-/** `replay` says PASS only if it has tried the failure, and a folder of saved runs is a regression suite. */
+/** Tests that `replay` passes a saved run only if its bug is fixed, and that a folder works as a regression suite. */
 
 import { readdirSync, readFileSync, writeFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -6,7 +6,7 @@ import { dirname, join } from "node:path";
 import { expect, test, vi, type TestContext } from "vitest";
 
 import type { SavedRun } from "#checker/real-code/failures/saved-run.ts";
-import { trySavedRun } from "#checker/real-code/replay/replay-saved.ts";
+import { replaySavedRuns } from "#checker/real-code/replay/replay-saved.ts";
 import type { ReplayReport } from "#checker/real-code/report/schema.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import { runWithoutDefaults } from "#test/checker/cli/in-process.ts";
@@ -14,6 +14,7 @@ import { spawnQuorate } from "#test/support/processes.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
 import { extendedTest, slowTest } from "#test/support/suite.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
+import { lookalikeCommand, saveFirstFailure } from "./lookalike-bugs.ts";
 import { searchWithAdapter, soloCommand, textbookCommand, toyCommand, unwrap } from "./toy.ts";
 
 const archive = join(import.meta.dirname, "archive");
@@ -31,29 +32,23 @@ async function replayAsJson(args: string[], command: string[]): Promise<ReplayRe
   return JSON.parse(out) as ReplayReport;
 }
 
-/** Returns the file of the first failure. */
-async function saveFailure(context: TestContext, command: string[], options = ""): Promise<string> {
-  const out = createTempDirectory(context);
-  return (await searchWithAdapter(`--first ${options} --out`, command, out)).failures[0]!.file!;
-}
-
 function editRun(context: TestContext, path: string, changes: Partial<SavedRun>): string {
   const edited = join(createTempDirectory(context), "edited.json");
   writeFileSync(edited, JSON.stringify({ ...readRun(path), ...changes }));
   return edited;
 }
 
-slowTest("a replay on a mended library passes, and says what differs", async () => {
+slowTest("a replay on a fixed library passes, and says what differs", async () => {
   const { code, out } = await replay([twoLeaders], toyCommand());
   expect(out).toMatch(
-    /^PASS ElectionSafety did not fail again in 10 replays, nor in .* In step 6 of 7 \(event \d of the saved run\), member 1 sends nothing instead of Granted to 3\./,
+    /^PASS ElectionSafety did not reproduce in 10 replays, nor in .* In step 6 of 7 \(event \d of the saved run\), member 1 sends nothing instead of Granted to 3\./,
   );
   expect(code).toBe(0);
 });
 
 test("a bug is found near the saved steps although its messages have been renamed", async () => {
   const { code, out } = await replay([twoLeaders], toyCommand("forgets-vote", "renamed"));
-  expect(out).toMatch(/^FAIL ElectionSafety: .* This is a run near the saved one/);
+  expect(out).toMatch(/^FAIL ElectionSafety: .* This is a variation of the saved run/);
   expect(out).toContain("In step 1 of 7 (event 1 of the saved run), member 2 sends RaftVote");
   expect(code).toBe(1);
 });
@@ -63,7 +58,7 @@ for (const [flag, cause] of [
   ["hides-log", 'at the start, member 1 does not report "first"'],
   ['patch=tick {"sent":[]}', "in step 1 of 7, member 2 sends nothing instead of Vote"],
 ]) {
-  slowTest(`a replay that ${flag} leads another way is unknown`, async () => {
+  slowTest(`a replay that ${flag} makes diverge is unknown`, async () => {
     const { code, out } = await replay([twoLeaders], toyCommand(flag!));
     expect(out).toContain(`UNKNOWN The saved run no longer applies: ${cause}`);
     expect(code).toBe(3);
@@ -80,21 +75,19 @@ slowTest(
   async () => {
     const command = toyCommand("reads", 'patch=read {"reads":[]}');
     const { code, out } = await replay([join(archive, "LinearizableReads.json")], command);
-    expect(out).toContain('LinearizableReads was not checked, because no answer has "reads"');
+    expect(out).toContain('LinearizableReads was not checked, because no response has "reads"');
     expect(code).toBe(3);
   },
 );
 
 slowTest(
-  "the absence of a panic decides nothing if it seldom came back, but does if it was never repeated",
+  "the absence of a panic decides nothing if it was flaky, but does if it was never replayed",
   async (context) => {
-    const path = await saveFailure(context, soloCommand("old-bug"));
-    const replayMended = (count: number, reproduced: number) =>
-      replay([editRun(context, path, { replays: { count, reproduced } })], soloCommand("mended"));
-    expect((await replayMended(10, 1)).out).toMatch(
-      /^UNKNOWN .* it came back in only 1 of 10 replays/,
-    );
-    expect((await replayMended(0, 0)).code).toBe(0);
+    const path = await saveFirstFailure(context, soloCommand("old-bug"));
+    const replayFixed = (count: number, reproduced: number) =>
+      replay([editRun(context, path, { replays: { count, reproduced } })], soloCommand("fixed"));
+    expect((await replayFixed(10, 1)).out).toMatch(/^UNKNOWN .* only 1 of 10 replays failed/);
+    expect((await replayFixed(0, 0)).code).toBe(0);
   },
 );
 
@@ -109,7 +102,7 @@ for (const bug of [
     `the replay of ${bug} passes with its fix, and with no other change`,
     async (context) => {
       const command = textbookCommand("plain", bug);
-      const path = await saveFailure(context, command, `--seed ${getTestSeed(context)}`);
+      const path = await saveFirstFailure(context, command, `--seed ${getTestSeed(context)}`);
       for (const change of ["preVote", "batches", "noEmptyEntry"])
         expect((await replayAsJson([path], [...command, change])).answer, change).not.toBe("pass");
       expect((await replayAsJson([path], textbookCommand("plain"))).answer).toBe("pass");
@@ -124,19 +117,74 @@ for (const [bug, halfFixed, design] of [
 ] as const) {
   extendedTest(`the replay of ${bug} fails if ${halfFixed} is left of it`, async (context) => {
     const command = textbookCommand("plain", ...design);
-    const path = await saveFailure(context, [...command, bug], `--seed ${getTestSeed(context)}`);
+    const path = await saveFirstFailure(
+      context,
+      [...command, bug],
+      `--seed ${getTestSeed(context)}`,
+    );
     expect((await replayAsJson([path], [...command, halfFixed])).answer).toBe("fail");
   });
 }
 
-slowTest("a known failure of the same property keeps new faults out of a replay", async () => {
-  const path = join(archive, "ElectionSafety.json");
-  const { out } = await replay([path, "--known", path], toyCommand("reads"));
-  expect(out).toMatch(/random steps near them, with 3 voters and without read/);
+slowTest(
+  "an open bug in --known is not mistaken for a remainder of the fixed one",
+  async (context) => {
+    const fixed = await saveFirstFailure(context, lookalikeCommand("staleAfterCompact"));
+    const known = await saveFirstFailure(context, lookalikeCommand("staleAfterRestart"));
+    const command = lookalikeCommand("staleAfterRestart", "tags");
+    expect((await replay([fixed, "--steps", "3000"], command)).code).toBe(1);
+    expect((await replay([fixed, "--steps", "3000", "--known", known], command)).code).toBe(0);
+  },
+);
+
+slowTest("all saved runs are replayed before the search near any of them", async (context) => {
+  const fixed = await saveFirstFailure(context, lookalikeCommand("staleAfterCompact"));
+  const open = await saveFirstFailure(context, lookalikeCommand("panicsWhenEmpty"));
+  // The time runs out when the first search begins.
+  const limits = new Limits({
+    hasEnded: () => note.mock.calls.some(([text]) => text.startsWith("searching")),
+  });
+  const note = vi.spyOn(limits.progress, "note");
+  context.onTestFinished(() => note.mockRestore());
+
+  const savedFiles = [fixed, open].map((path) => ({ path, saved: readRun(path) }));
+  const options = { limits, maxCallMs: 60_000, skip: [], shrinks: false, nearbySteps: 1e9 };
+  const { files } = await replaySavedRuns(savedFiles, {
+    ...options,
+    command: lookalikeCommand("panicsWhenEmpty"),
+  });
+  expect(files).toMatchObject([{ outcome: "stopped" }, { outcome: "failed" }]);
 });
 
 slowTest(
-  "each run of a folder and of several files has its own answer, also in JSON and JUnit",
+  "--record accepts an unrelated change, and the file still catches its bug",
+  async (context) => {
+    const path = editRun(context, twoLeaders, {});
+    const replayWith = async (flags: string[], ...options: string[]) =>
+      (await replay([path, "--steps", "3000", ...options], toyCommand(...flags))).code;
+
+    expect(await replayWith(["renamed"])).toBe(3);
+    expect(await replayWith(["renamed"], "--record")).toBe(0);
+    expect(readRun(path).steps).toStrictEqual(readRun(twoLeaders).steps);
+    expect(await replayWith(["renamed"])).toBe(0);
+    expect(await replayWith(["renamed", "forgets-vote"])).toBe(1);
+    expect(await replayWith(["hides-log"])).toBe(3);
+  },
+);
+
+slowTest("--record saves a new failing run if the bug is still there", async (context) => {
+  const path = editRun(context, twoLeaders, {});
+  const command = toyCommand("renamed", "forgets-vote");
+  const { results } = await replayAsJson([path, "--record"], command);
+  expect(results).toMatchObject([{ answer: "fail" }]);
+  expect(readRun(path).baseline).toBeUndefined();
+  expect((await replayAsJson([results[0]!.savedAs!], command)).results).toMatchObject([
+    { answer: "fail", nearbySteps: 0, differences: [] },
+  ]);
+});
+
+slowTest(
+  "each run of a folder and of several files has its own verdict, also in JSON and JUnit",
   async (context) => {
     const folder = createTempDirectory(context);
     const { failures } = await searchWithAdapter(
@@ -144,21 +192,23 @@ slowTest(
       soloCommand("both-bugs"),
       folder,
     );
-    const [open, mended] = ["no entry", "another flaw"].map(
+    const [open, fixed] = ["no entry", "another flaw"].map(
       (text) => failures.find(({ reason }) => reason.includes(text))!.file!,
     );
 
     const out = createTempDirectory(context);
-    const screen = await replay([folder, "--out", out], soloCommand("old-bug"));
-    expect(screen.out).toMatch(/^FAIL Of 2 saved failures, 1 is still there and 1 is gone\./);
-    expect(screen.code).toBe(1);
+    const output = await replay([folder, "--out", out], soloCommand("old-bug"));
+    expect(output.out).toMatch(
+      /^FAIL Of 2 saved failures, 1 still reproduces and 1 no longer reproduces\./,
+    );
+    expect(output.code).toBe(1);
     const junit = readFileSync(join(out, "junit.xml"), "utf8");
     expect(junit).toMatch(
       /<testsuites tests="2" failures="1"[^]*<failure message="NoPanic: .*no entry/,
     );
 
-    expect((await replayAsJson([mended!, open!], soloCommand("old-bug"))).results).toMatchObject([
-      { file: mended, answer: "pass" },
+    expect((await replayAsJson([fixed!, open!], soloCommand("old-bug"))).results).toMatchObject([
+      { file: fixed, answer: "pass" },
       { file: open, answer: "fail" },
     ]);
     expect((await replay([open!, "--format", "junit"], soloCommand("old-bug"))).out).toMatch(
@@ -188,16 +238,15 @@ slowTest("a run that was saved unshrunk says so, and can be shrunk later", async
 });
 
 slowTest("a shrunk run stays so if a limit ends --shrink, and gets no copy", async (context) => {
-  const path = await saveFailure(context, toyCommand("forgets-vote"));
+  const path = await saveFirstFailure(context, toyCommand("forgets-vote"));
   const saved = readRun(path);
   // Shrinking gets a share of the limits, which has run out here.
   const limits = new Limits();
   vi.spyOn(limits, "share").mockReturnValue(new Limits({ deadlineMs: 0 }));
   const command = toyCommand("forgets-vote");
   const options = { command, limits, maxCallMs: 60_000, skip: [], shrinks: true };
-  expect(await trySavedRun(saved, options)).toMatchObject({
-    failure: { isShrunk: true },
-  });
+  const { files } = await replaySavedRuns([{ path, saved }], options);
+  expect(files).toMatchObject([{ failure: { isShrunk: true } }]);
 
   const renamed = editRun(context, path, {});
   const { results } = await replayAsJson([renamed, "--shrink"], command);
@@ -206,7 +255,7 @@ slowTest("a shrunk run stays so if a limit ends --shrink, and gets no copy", asy
 });
 
 slowTest("a replay waits for an adapter that is paused, and pauses only once", async (context) => {
-  const path = await saveFailure(context, soloCommand("old-bug"));
+  const path = await saveFirstFailure(context, soloCommand("old-bug"));
   const command = soloCommand("pauses", "1500");
   const quorate = spawnQuorate(["replay", path, "--", ...command], { QUORATE_MAX_CALL_MS: "500" });
   expect(await quorate.ended).toBe(1);
@@ -215,7 +264,7 @@ slowTest("a replay waits for an adapter that is paused, and pauses only once", a
 });
 
 slowTest("--verbose shows the library's log between a command and its answer", async (context) => {
-  const path = await saveFailure(context, soloCommand("old-bug"));
+  const path = await saveFirstFailure(context, soloCommand("old-bug"));
   const { err } = await replay([path, "--verbose"], soloCommand("logs"));
   expect(err).toMatch(/^> \{"op":"propose".*\n! handling propose\n< \{"panic"/m);
 });

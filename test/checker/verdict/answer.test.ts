@@ -41,33 +41,38 @@ test.for(["holds", "none found"] as const)(
   },
 );
 
-const absence = {
+const evidence = {
   replays: { count: 10, reproduced: 10 },
-  isExcused: false,
+  isExempt: false,
   isAbandoned: false,
-  nearby: [],
-  isCutShort: false,
+  nearbyFailures: [],
+  isIncomplete: false,
   isChecked: true,
-  detour: null,
+  divergence: null,
 };
-const detour = { isReaction: true, isLastStep: false, isRestart: false, isSelective: false };
+const divergence = {
+  isInResponse: true,
+  isAtLastStep: false,
+  isAtRestart: false,
+  isSelective: false,
+};
 const seen = (reproduced: number) => ({ replays: { count: 10, reproduced } });
 
 test.for([
-  ["gone", {}],
-  ["gone", { detour: { ...detour, isLastStep: true } }],
-  ["gone", { detour: { ...detour, isRestart: true } }],
-  ["gone", { detour: { ...detour, isSelective: true } }],
-  ["gone", seen(5)],
-  ["rare", seen(4)],
-  ["strayed", { detour }],
-  ["strayed", { detour: { ...detour, isReaction: false, isLastStep: true } }],
-  ["stopped", { isCutShort: true }],
-  ["excused", { isExcused: true }],
+  ["fixed", {}],
+  ["fixed", { divergence: { ...divergence, isAtLastStep: true } }],
+  ["fixed", { divergence: { ...divergence, isAtRestart: true } }],
+  ["fixed", { divergence: { ...divergence, isSelective: true } }],
+  ["fixed", seen(5)],
+  ["flaky", seen(4)],
+  ["diverged", { divergence }],
+  ["diverged", { divergence: { ...divergence, isInResponse: false, isAtLastStep: true } }],
+  ["stopped", { isIncomplete: true }],
+  ["exempt", { isExempt: true }],
   ["abandoned", { isAbandoned: true }],
   ["notChecked", { isChecked: false }],
-  ["suspectedNearby", { nearby: [seen(0)] }],
-  ["failedNearby", { nearby: [seen(0), seen(1)], isCutShort: true }],
+  ["suspectedNearby", { nearbyFailures: [seen(0)] }],
+  ["failedNearby", { nearbyFailures: [seen(0), seen(1)], isIncomplete: true }],
 ] as const)("a saved failure that stays away is %s with %j", ([outcome, facts]) => {
-  expect(judgeNonReproduction({ ...absence, ...facts })).toBe(outcome);
+  expect(judgeNonReproduction({ ...evidence, ...facts })).toBe(outcome);
 });

@@ -9,6 +9,8 @@ import { afterAll, expect, test, vi } from "vitest";
 
 import { isConfirmed } from "#checker/verdict/real-code.ts";
 import { readSavedFiles } from "#checker/real-code/failures/saved-files.ts";
+import { replayKnownRuns } from "#checker/real-code/replay/known-runs.ts";
+import { Limits } from "#checker/core/explore/limits.ts";
 import type { TestReport } from "#checker/real-code/report/schema.ts";
 import { spawnQuorate } from "#test/support/processes.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
@@ -26,10 +28,15 @@ const [adapter, planted] = [buildEtcdAdapter(directory), buildPlantedAdapter(dir
 
 test("the released library shows no violation beside its known failures", async (context) => {
   const steps = selectBySuite({ fast: 150_000, slow: 150_000, extended: 1_000_000 });
+  const files = readSavedFiles([knownFolder]).files.filter((file) => "saved" in file);
+  const options = { command: [adapter], maxCallMs: 3_600_000, limits: new Limits(), skip: [] };
+  const { known } = await replayKnownRuns(files, options);
+  expect(known.map(({ signature }) => signature.tags.length)).toStrictEqual([1, 1]);
+
   const { failures, statistics } = await searchCommand([adapter], {
     seed: getTestSeed(context),
     steps,
-    known: readSavedFiles([knownFolder]),
+    known,
   });
   expect(failures.map(({ run }) => run.violation!.message)).toStrictEqual([]);
   expect(Math.min(...Object.values(statistics.exercised))).toBeGreaterThan(10);

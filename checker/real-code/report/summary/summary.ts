@@ -16,7 +16,7 @@ import type { TestReport } from "#checker/real-code/report/schema.ts";
 import { formatList } from "#traces/util/format.ts";
 import { listAdapterRemarks } from "./adapter-remarks.ts";
 import { listCoverageCounts, type CoverageCount } from "./coverage.ts";
-import { listEarlierFiles, listKnownFailures } from "./known-failures.ts";
+import { listBroadTagWarnings, listEarlierFiles, listKnownFailures } from "./known-failures.ts";
 import { describeLivenessChecks, describeRejoins } from "./liveness.ts";
 import { listNotReached, listUnreliableActions } from "./not-reached.ts";
 import { describeFaultInjection, describeRandomRuns, listSearchWarnings } from "./search.ts";
@@ -35,7 +35,7 @@ export interface TestSummary {
 
 export function summarizeTest(report: TestReport): TestSummary {
   return {
-    warnings: listSearchWarnings(report),
+    warnings: [...listSearchWarnings(report), ...listBroadTagWarnings(report)],
     search: {
       "Random simulation": describeRandomRuns(report),
       "Fault injection": describeFaultInjection(report),
