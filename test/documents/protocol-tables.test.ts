@@ -23,14 +23,14 @@ const listFields = (schema: { properties: object; required?: readonly string[] |
 const listOps = (descriptions: Record<string, string>) =>
   Object.entries(descriptions).map(([op, description]) => [`\`${op}\``, description]);
 
-/** The rows of each table, by its first line. */
+/** The rows of each table, by its header. */
 const tables = {
   "| In a command | Meaning |": listFields(protocolSchema.$defs.command),
   "| Required `op` | What to do |": listOps(requiredOpDescriptions),
   "| Optional `op` | What to do |": listOps(optionalOpDescriptions),
-  "| In the answer to `hello` | Meaning |": listFields(helloSchema),
-  "| In the answer to `reset` | Meaning |": listFields(resetResponseSchema),
-  "| In a member's answer | Meaning |": listFields(responseSchema),
+  "| In the response to `hello` | Meaning |": listFields(helloSchema),
+  "| In the response to `reset` | Meaning |": listFields(resetResponseSchema),
+  "| In a member's response | Meaning |": listFields(responseSchema),
   "| In each of `sent` | Meaning |": listFields(sentSchema),
   "| In each of `jobs` | Meaning |": listFields(jobSchema),
 };

@@ -79,7 +79,7 @@ export function describeSymptom({ violation, triggered, steps }: Run): Symptom {
     tags,
     crash: {
       command: describeCommand(steps.at(-1)),
-      stack: panic?.place === undefined ? [] : [panic.place],
+      stack: panic?.stack ?? [],
     },
   };
 }

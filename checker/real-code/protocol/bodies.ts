@@ -21,7 +21,7 @@ const oddNumber = /\d[.eE]|-0/;
  * @param line - Valid JSON that matches the schema of an answer.
  * @param sent - Its messages, as parsed.
  */
-export function cutBodies(line: string, sent: readonly ReportedMessage[]): string[] {
+export function extractBodies(line: string, sent: readonly ReportedMessage[]): string[] {
   // Each kit writes a message's position as its body, and reading all of the line again would take long.
   const arePositions =
     sent.every(({ body }) => Number.isSafeInteger(body)) && !oddNumber.test(line);

@@ -10,13 +10,15 @@
 import { stripVTControlCharacters } from "node:util";
 
 import { escapeUntrustedText, toPlainLine } from "#traces/util/escape.ts";
-import { findPanicLocation, locateFrameNames } from "./stacks.ts";
+import { locatePanic, locateFrameNames } from "./stacks.ts";
 
 export interface CrashReport {
   /** The line that names the cause. It is null if nothing was written. */
   readonly cause: string | null;
   /** The function and file that have thrown it, if a stack shows them. */
   readonly place?: string | undefined;
+  /** The innermost frames with their line numbers, or none if there is no useful stack. */
+  readonly stack: readonly string[];
   /** The text, with its indentation, and safe to print. */
   readonly lines: readonly string[];
 }
@@ -49,7 +51,7 @@ const maxLinesBeforeCause = 100;
 /** Reads the end of a process's standard error. If no line looks like a cause, the last one is taken for it. */
 export function parseErrorOutput(output: string): CrashReport {
   const lines = splitLines(output);
-  if (lines.length === 0) return { cause: null, lines };
+  if (lines.length === 0) return { cause: null, stack: [], lines };
 
   const found = lines.findLastIndex((line) => causePattern.test(line));
   const position = found === -1 ? lines.length - 1 : found;
@@ -62,7 +64,7 @@ export function parseErrorOutput(output: string): CrashReport {
 /** Reads the field `panic` of an answer. */
 export function readPanic(text: string): CrashReport {
   const lines = splitLines(text);
-  if (lines.length === 0) return { cause: null, lines };
+  if (lines.length === 0) return { cause: null, stack: [], lines };
   if (!lines[0]!.startsWith("Traceback ")) return { ...readCause(lines, 0), lines };
 
   const lastFrame = lines.findLastIndex((line) => line.startsWith("  File "));
@@ -89,8 +91,6 @@ function readCause(lines: readonly string[], position: number): Omit<CrashReport
   // Rust puts the message on the next line.
   const isContinued = line.endsWith(":") && locateFrameNames(next).length === 0;
   const cause = toPlainLine(isContinued ? `${line} ${next}` : line);
-  return {
-    cause,
-    place: placelessCause.test(cause) ? undefined : findPanicLocation(lines, position),
-  };
+  if (placelessCause.test(cause)) return { cause, place: undefined, stack: [] };
+  return { cause, ...locatePanic(lines, position) };
 }

@@ -1,11 +1,18 @@
-/** Writes the lines of commands, and reads those of answers. */
+/**
+ * Formats commands and parses responses, one line each.
+ *
+ * An invalid response is a mistake in the adapter, so its error must say where to look. For example:
+ *
+ *     the adapter's response to "tick" on n2: term: expected an integer of less than 2^53, got "3".
+ */
 
 import { attempt } from "es-toolkit";
 
 import { findSchemaError } from "#traces/format/schema-errors.ts";
 import { truncate } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import { cutBodies } from "./bodies.ts";
+import { extractBodies } from "./bodies.ts";
+import { readPanic } from "./error-output.ts";
 import {
   responseSchema,
   helloSchema,
@@ -16,6 +23,8 @@ import {
 } from "./schema.ts";
 
 export const helloCommand: Command = { op: "hello", member: 0, seed: 0, arg: protocolVersion };
+
+const maxEscapeLines = 60;
 
 /** The fields always have this order, so that an adapter in C can read them with `sscanf`. */
 export function formatCommand(
@@ -29,14 +38,14 @@ export function formatCommand(
 }
 
 /**
- * Parses the answer to a command. The result matches that command's schema, unless it has a `panic`.
+ * Parses the response to a command. The result matches that command's schema, unless it has a `panic`.
  *
- * @throws UsageError if the line is no such answer.
+ * @throws UsageError if the line is not a valid response, or if the adapter has lost control of the library.
  */
 export function parseResponse(line: string, command: Command): object {
-  let answer: unknown;
+  let response: unknown;
   try {
-    answer = JSON.parse(line);
+    response = JSON.parse(line);
   } catch {
     throw createResponseError(
       command,
@@ -44,31 +53,54 @@ export function parseResponse(line: string, command: Command): object {
     );
   }
 
-  if (hasPanic(answer) && command.op !== "hello") return { panic: answer.panic };
+  const { escaped, panic, triggered } = readAbortFields(response);
+  if (isFilled(escaped)) throw createEscapeError(command, escaped);
+  if (isFilled(panic) && command.op !== "hello")
+    return { panic, triggered: Array.isArray(triggered) ? triggered.filter(isFilled) : null };
 
-  const problem = findSchemaError(selectSchema(command), answer);
+  const problem = findSchemaError(selectSchema(command), response);
   if (problem !== null) throw createResponseError(command, `${problem} ${advise(command, line)}`);
-  return answer as object;
+  return response as object;
 }
 
-/** Like `parseAnswer`, for a command to a member. Each `body` is left as the text that the adapter wrote. */
+/** Like `parseResponse`, for a command to a member. Each `body` stays the exact text that the adapter wrote. */
 export function parseMemberResponse(line: string, command: Command): AdapterResponse {
-  const answer = parseResponse(line, command) as AdapterResponse;
-  const { sent } = answer;
+  const response = parseResponse(line, command) as AdapterResponse;
+  const { sent } = response;
   if (sent?.length)
-    cutBodies(line, sent).forEach((body, i) => ((sent[i] as { body: unknown }).body = body));
-  return answer;
+    extractBodies(line, sent).forEach((body, i) => ((sent[i] as { body: unknown }).body = body));
+  return response;
 }
 
-function hasPanic(answer: unknown): answer is { panic: string } {
-  const panic = (answer as { panic?: unknown } | null)?.panic;
-  return typeof panic === "string" && panic !== "";
+export const isPanicLine = (line: string): boolean => isFilled(peekAbortFields(line).panic);
+
+/** @throws UsageError if the line reports that the adapter has lost control of the library. */
+export function rejectEscape(line: string, command: Command): void {
+  const { escaped } = peekAbortFields(line);
+  if (isFilled(escaped)) throw createEscapeError(command, escaped);
 }
 
-export const isPanicLine = (line: string): boolean =>
-  hasPanic(attempt(() => JSON.parse(line) as unknown)[1]);
+/** The fields of a response that ends a run. We read them without the schema, since all others may be missing. */
+type AbortFields = Partial<Record<"escaped" | "panic" | "triggered", unknown>>;
 
-/** A line of a library's log may be JSON too, so the user must see which line was taken for the answer. */
+const readAbortFields = (response: unknown): AbortFields => response ?? {};
+
+const peekAbortFields = (line: string): AbortFields =>
+  readAbortFields(attempt(() => JSON.parse(line) as unknown)[1]);
+
+const isFilled = (value: unknown): value is string => typeof value === "string" && value !== "";
+
+/** No verdict can be trusted once something runs outside the simulation, so this ends the whole command. */
+function createEscapeError(command: Command, text: string): UsageError {
+  return new UsageError(
+    `the adapter lost control of the library during ${describeCommand(command)}, so there is no verdict. This is not a bug in the library. The adapter must run every thread and timer, and no member may block on a lock. It reported:`,
+    ...readPanic(text)
+      .lines.slice(0, maxEscapeLines)
+      .map((line) => `  ${line}`),
+  );
+}
+
+/** Quotes the line, because it may be a JSON log line of the library that we mistook for the response. */
 function advise({ op }: Command, line: string): string {
   const quote = `It wrote ${quoteLine(line)}.`;
   if (op !== "hello" || line.includes('"network"')) return quote;
@@ -80,10 +112,10 @@ function selectSchema({ op }: Command): object {
   return op === "reset" ? resetResponseSchema : responseSchema;
 }
 
-/** Words a fault of the adapter, as in: the adapter's answer to "tick" at member 2: term: expected … */
-export function createResponseError({ op, member }: Command, problem: string): UsageError {
-  const place = op === "hello" || op === "reset" ? "" : ` at member ${member}`;
-  return new UsageError(`the adapter's answer to "${op}"${place}: ${problem}`);
-}
+export const createResponseError = (command: Command, problem: string): UsageError =>
+  new UsageError(`the adapter's response to ${describeCommand(command)}: ${problem}`);
+
+const describeCommand = ({ op, member }: Command): string =>
+  op === "hello" || op === "reset" ? `"${op}"` : `"${op}" on n${member}`;
 
 export const quoteLine = (line: string): string => JSON.stringify(truncate(line.trimEnd(), 120));

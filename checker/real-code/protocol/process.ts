@@ -17,9 +17,9 @@ export class AdapterCrash extends Error {
   constructor(
     how: string,
     readonly isHang: boolean,
-    readonly lastWords: CrashReport,
+    readonly report: CrashReport,
     /** The same before the command's arguments were hidden in them. They must not be saved. */
-    readonly rawLastWords: CrashReport,
+    readonly rawReport: CrashReport,
   ) {
     super(`the adapter ${how}`);
   }

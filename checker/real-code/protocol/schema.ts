@@ -168,7 +168,7 @@ export const helloSchema = Type.Object({
   ),
   sizes: optional(
     Type.Array(memberSchema, { minItems: 1, description: "numbers of voters" }),
-    "The numbers of voters to try. Default: 1 to 5",
+    "The numbers of voters that a cluster may start with. The default is 1 to 5. Your library may refuse to shrink below the smallest",
   ),
   limits: optional(
     Type.Array(stringEnum("two-voters", "own-quorums", "no-learner-forwarding")),
@@ -265,7 +265,7 @@ export const responseSchema = Type.Object({
   first: optional(countSchema, "The index of the first entry in `log`. Default: 1"),
   commit: optional(
     integerSchema,
-    "The highest index that the member considers committed. While the member is stalled, an index that has only moved in memory promises nothing. It counts once the member applies or acknowledges a write, serves a read, or is no longer stalled",
+    "The highest index that the member considers committed. An index that has only moved in memory is not a promise: while a leader is stalled, its commit index counts only as far as it has applied or acknowledged writes",
   ),
   acked: optional(
     integersSchema,
@@ -303,7 +303,7 @@ export const responseSchema = Type.Object({
   ),
   triggered: optional(
     Type.Array(Type.String()),
-    "A tag for each known bug that made the member act wrongly during this command. A known failure whose run has a tag suppresses only runs with that tag",
+    "A tag for each known bug that made the member act wrongly during this command. It may accompany `panic`. A known failure whose run has a tag suppresses only runs with that tag",
   ),
   errors: optional(
     Type.Array(textSchema, { description: "an array of strings" }),

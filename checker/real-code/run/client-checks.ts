@@ -1,85 +1,121 @@
 /**
- * Checks what clients see. Each write is a different number, and a state machine is the list of the numbers
- * that it has applied. So all lists must be prefixes of one, and a read is described by the length that it saw.
+ * Checks the properties that a client would notice, such as a lost write or a stale read.
+ *
+ * Every write has a unique value, and a state machine is just the list of the values that it has applied.
+ * That makes linearizability cheap to check. All lists must be prefixes of one list, and a read is fully
+ * described by the length of the prefix that it saw. For example, if [v1, v2] has been applied and v2 has
+ * been acknowledged, a read that starts afterwards must see a length of at least 2.
  */
 
 import { createResponseError } from "#checker/real-code/protocol/lines.ts";
-import type { AdapterResponse, Command } from "#checker/real-code/protocol/schema.ts";
+import type { Command } from "#checker/real-code/protocol/schema.ts";
 import { formatCountWithNoun } from "#traces/util/format.ts";
+import { labelMember, labelValue } from "./labels.ts";
 import { lastIndexOf, type MemberState } from "./member-state.ts";
+import type { ClientEvents, Observation } from "./observation.ts";
 import type { Fail } from "./properties.ts";
 import { isRestartOp } from "./schedule.ts";
 
-export type ClientEvents = Pick<AdapterResponse, "acked" | "refused" | "unknown" | "reads">;
-
-/** A write or a read, with what was known when it began. */
+/** A write or a read, together with what was known when it started. */
 export interface ClientRequest {
   readonly op: "propose" | "read";
   readonly id: number;
   readonly member: number;
-  /** The state of that member. */
+  /** The ID of the step that submitted it. */
+  readonly step: number;
+  /** The state of `member` just before that step. */
   readonly state: MemberState;
+  /** The value of `ClientChecks.seenLength` at that time. */
   readonly seenLength: number;
+  /** The number of writes that had been acknowledged. */
   readonly ackCount: number;
 }
 
 export class ClientChecks {
   /** The longest list that any member has applied. */
   readonly chosen: number[] = [];
-  /** How much of that list some client has seen, through an acknowledgment or a read. */
+  /** The length of the prefix of `chosen` that some client has seen, through an acknowledgment or a read. */
   seenLength = 0;
+  /** The highest ID of a read that has been served. */
   lastAnsweredRead = 0;
   readonly answeredReads = new Set<number>();
-  /** The requests that have no answer, and whose member has not restarted since. */
+  /** The requests that have no result yet, and whose member has not restarted since. */
   readonly waiting = new Set<ClientRequest>();
 
   readonly #requests = new Map<number, ClientRequest>();
-  /** The member that was first to apply each write of `chosen`. */
+  /** For each position in `chosen`, the member that applied it first. */
   readonly #firstAppliers: number[] = [];
+  /** In the order of their acknowledgments. */
   readonly #acked: number[] = [];
   readonly #refused = new Set<number>();
-  /** Whether the network has delivered some message twice. */
-  hasDuplicates = false;
+  /** The ID of the latest step that sent a message which the network then duplicated. */
+  #lastDuplicatedStep = -1;
 
-  constructor(private readonly fail: Fail) {}
+  /** @param retriesWrites - Whether the adapter has declared that it may submit a write again. */
+  constructor(
+    private readonly fail: Fail,
+    private readonly retriesWrites: boolean,
+  ) {}
 
-  check(command: Command, before: MemberState, after: MemberState, events: ClientEvents): void {
+  check({ command, step, before, after, delivered, clientEvents }: Observation): void {
     const { op, member, arg } = command;
-    if (op === "propose" || op === "read") this.#begin(op, arg, member, before);
+    if (op === "propose" || op === "read") this.#startRequest(op, arg, member, step, before);
+    if (delivered !== undefined && delivered.deliveries > 1)
+      this.#lastDuplicatedStep = Math.max(this.#lastDuplicatedStep, delivered.cause);
 
     const { applied } = after;
     if (applied !== before.applied) this.#checkApplied(member, applied);
     if (applied.length < before.applied.length && !isRestartOp(op))
       this.fail(
         "AppliedNeverShrinks",
-        `member ${member} went back from ${formatCountWithNoun(before.applied.length, "applied write")} to ${applied.length}, without a restart`,
+        `${labelMember(member)} went from ${formatCountWithNoun(before.applied.length, "applied write")} back to ${applied.length} without a restart`,
       );
 
-    const { acked, refused, unknown, reads } = events;
+    const { acked, refused, unknown, reads } = clientEvents;
     if (acked)
-      for (const id of acked) this.#checkAck(this.#end(command, "acked", id), member, after);
+      for (const id of acked) this.#checkAck(this.#endRequest(command, "acked", id), member, after);
     if (refused)
-      for (const id of refused) this.#checkRefusal(this.#end(command, "refused", id), member);
-    if (unknown) for (const id of unknown) this.#end(command, "unknown", id);
+      for (const id of refused)
+        this.#checkRefusal(this.#endRequest(command, "refused", id), member);
+    if (unknown) for (const id of unknown) this.#endRequest(command, "unknown", id);
     if (reads)
       for (const [id, length] of reads)
-        this.#checkRead(this.#end(command, "reads", id!), member, length!);
+        this.#checkRead(this.#endRequest(command, "reads", id!), member, length!);
 
+    // A restart closes the connections of the member's clients, so they no longer wait.
     if (isRestartOp(op))
       for (const request of this.waiting)
         if (request.member === member) this.waiting.delete(request);
   }
 
-  #begin(op: ClientRequest["op"], id: number, member: number, state: MemberState): void {
+  /**
+   * Returns the highest log index that a leader has evidently treated as committed during a command,
+   * because it applied or acknowledged a write at that index or beyond. Returns 0 if there is none.
+   */
+  findIndexActedOn({ member, before, after, clientEvents }: Observation): number {
+    const writes = [...after.applied.slice(before.applied.length), ...(clientEvents.acked ?? [])];
+    const indexes = writes.map((id) => {
+      const request = this.#requests.get(id);
+      return (request && findLowestIndex(request, member, after)) ?? 0;
+    });
+    return Math.max(0, ...indexes);
+  }
+
+  #startRequest(
+    op: ClientRequest["op"],
+    id: number,
+    member: number,
+    step: number,
+    state: MemberState,
+  ): void {
     const { seenLength } = this;
-    const counts = { seenLength, ackCount: this.#acked.length };
-    const request = { op, id, member, state, ...counts };
+    const request = { op, id, member, step, state, seenLength, ackCount: this.#acked.length };
     this.#requests.set(id, request);
     this.waiting.add(request);
   }
 
-  /** @throws UsageError if no such request was made. */
-  #end(command: Command, field: keyof ClientEvents, id: number): ClientRequest {
+  /** @throws UsageError if the adapter reports a result for a request that nobody made. */
+  #endRequest(command: Command, field: keyof ClientEvents, id: number): ClientRequest {
     const request = this.#requests.get(id);
     const { ops, noun } = requestsByField[field];
     if (request === undefined || !ops.includes(request.op))
@@ -90,39 +126,37 @@ export class ClientChecks {
 
   #checkApplied(member: number, applied: readonly number[]): void {
     for (let i = 0; i < applied.length; i += 1) {
-      const write = applied[i]!;
+      const value = applied[i]!;
+      if (value === this.chosen[i]) continue;
+
       if (i === this.chosen.length) {
-        this.chosen.push(write);
+        this.chosen.push(value);
         this.#firstAppliers.push(member);
-      } else if (this.chosen[i] === write) {
-        continue;
       } else {
-        const other = this.#firstAppliers[i] === member ? "it" : `member ${this.#firstAppliers[i]}`;
+        const other = this.#firstAppliers[i]!;
         this.fail(
           "StateMachineSafety",
-          `member ${member} applied write ${write} where ${other} had applied write ${this.chosen[i]}`,
+          `${labelMember(member)} applied ${labelValue(value)} at the position where ${other === member ? "it" : labelMember(other)} had applied ${labelValue(this.chosen[i]!)}`,
         );
       }
-      this.#checkNewWrite(member, write, applied.slice(0, i));
+      this.#checkNewWrite(member, value, applied.slice(0, i));
     }
   }
 
   /** Checks a write that no member has applied at this position before. */
-  #checkNewWrite(member: number, write: number, predecessors: readonly number[]): void {
-    const request = this.#requests.get(write);
+  #checkNewWrite(member: number, value: number, predecessors: readonly number[]): void {
+    const event = `${labelMember(member)} applied ${labelValue(value)}`;
+    const request = this.#requests.get(value);
     if (request?.op !== "propose")
-      return this.fail(
-        "OnlyProposedValues",
-        `member ${member} applied ${write}, which nobody proposed`,
-      );
-    if (this.#refused.has(write))
-      this.fail("RefusedWritesVanish", `member ${member} applied the refused write ${write}`);
+      return this.fail("OnlyProposedValues", `${event}, which no client wrote`);
 
-    // The network may have duplicated a write that a member has passed on.
-    if (!this.hasDuplicates && predecessors.includes(write))
+    if (this.#refused.has(value))
+      this.fail("RefusedWritesVanish", `${event}, although that write had been refused`);
+
+    if (predecessors.includes(value) && !this.#mayBeDuplicated(request))
       this.fail(
         "OnlyProposedValues",
-        `member ${member} applied write ${write} twice, although it was proposed once and no message was duplicated`,
+        `${event} twice, although a client wrote it once and the network did not duplicate it. If writes are retried on purpose, the adapter must declare "retries"`,
         "twice",
       );
 
@@ -130,64 +164,95 @@ export class ClientChecks {
     if (lost !== undefined)
       this.fail(
         "AckedWritesSurvive",
-        `member ${member} applied write ${write} without write ${lost}, which was acknowledged before that one began`,
+        `${event} without ${labelValue(lost)}, which had been acknowledged before the write of ${labelValue(value)} started`,
       );
   }
 
-  /** Returns a write that was acknowledged before the request began, and is not among these. */
-  #findMissedAck({ ackCount }: ClientRequest, writes: readonly number[]): number | undefined {
-    return this.#acked.slice(0, ackCount).find((write) => !writes.includes(write));
+  /**
+   * Raft does not detect duplicate requests, so a leader that receives a forwarded write twice appends it
+   * twice. Only a message that was sent after the write started can have carried it.
+   */
+  #mayBeDuplicated(write: ClientRequest): boolean {
+    return this.retriesWrites || this.#lastDuplicatedStep >= write.step;
   }
 
-  /**
-   * A write may be acknowledged before any member has applied it. Its index is then unknown, but lies beyond the
-   * log that its leader had before it.
-   */
-  #checkAck({ id, member, state: then }: ClientRequest, acker: number, now: MemberState): void {
-    this.#acked.push(id);
-    const position = this.chosen.indexOf(id);
+  /** Returns a write that was acknowledged before `request` started, but is missing from `values`. */
+  #findMissedAck({ ackCount }: ClientRequest, values: readonly number[]): number | undefined {
+    return this.#acked.slice(0, ackCount).find((value) => !values.includes(value));
+  }
+
+  #checkAck(write: ClientRequest, member: number, state: MemberState): void {
+    this.#acked.push(write.id);
+    const position = this.chosen.indexOf(write.id);
     this.seenLength = Math.max(this.seenLength, position + 1);
     if (position !== -1) return;
 
-    const hasLedSince = acker === member && then.isLeader && now.isLeader && now.term === then.term;
-    if (!hasLedSince || now.term === undefined) return;
-    if (then.log === undefined || now.commit === undefined) return;
-    if (now.commit <= lastIndexOf(then.log))
+    // A leader may acknowledge a write before any member has applied it, but not before it is committed.
+    const lowestIndex = findLowestIndex(write, member, state);
+    if (lowestIndex !== undefined && state.commit !== undefined && state.commit < lowestIndex)
       this.fail(
         "AckedWritesCommitted",
-        `member ${member} acknowledged write ${id}, which comes after index ${lastIndexOf(then.log)}, while its commit index was ${now.commit}`,
+        `${labelMember(member)} acknowledged ${labelValue(write.id)}, which is at index ${lowestIndex} or later, while its commit index was ${state.commit}`,
       );
   }
 
   #checkRefusal({ id }: ClientRequest, member: number): void {
     this.#refused.add(id);
     if (this.chosen.includes(id))
-      this.fail("RefusedWritesVanish", `member ${member} refused write ${id}, which was applied`);
+      this.fail(
+        "RefusedWritesVanish",
+        `${labelMember(member)} refused the write of ${labelValue(id)}, although it had been applied`,
+      );
   }
 
-  #checkRead(request: ClientRequest, member: number, length: number): void {
-    if (length < request.seenLength)
+  #checkRead(read: ClientRequest, member: number, length: number): void {
+    const result = this.chosen.slice(0, length);
+    const reportStale = (evidence: string): void =>
       this.fail(
         "LinearizableReads",
-        `a read at member ${member} saw ${formatCountWithNoun(length, "write")}, but a client had seen ${request.seenLength} before it began`,
+        `stale read on ${labelMember(member)}. The read returned ${formatValues(result)}, but ${evidence} before the read started`,
       );
-    // `seenLength` lacks a write that was acknowledged before any member had applied it.
-    const missed = this.#findMissedAck(request, this.chosen.slice(0, length));
+
+    const missed = this.#findMissedAck(read, result);
     if (missed !== undefined)
-      this.fail(
-        "LinearizableReads",
-        `a read at member ${member} missed write ${missed}, which was acknowledged before it began`,
-      );
-    this.lastAnsweredRead = Math.max(this.lastAnsweredRead, request.id);
-    this.answeredReads.add(request.id);
+      reportStale(`the write of ${labelValue(missed)} had been acknowledged`);
+    else if (length < read.seenLength)
+      reportStale(`a client had seen ${labelValue(this.chosen[length] ?? 0)}`);
+
+    this.lastAnsweredRead = Math.max(this.lastAnsweredRead, read.id);
+    this.answeredReads.add(read.id);
     this.seenLength = Math.max(this.seenLength, length);
   }
 }
 
-const writes = { ops: ["propose"], noun: "writes that were proposed" };
+/**
+ * Returns a lower bound for the log index of a write. The protocol does not report that index, but a
+ * leader appends a write after the entries that it already had. Returns undefined unless `member`
+ * received the write as a leader, and still leads the same term in `state`.
+ */
+function findLowestIndex(
+  write: ClientRequest,
+  member: number,
+  state: MemberState,
+): number | undefined {
+  const { isLeader: wasLeader, term, log } = write.state;
+  const hasLedSince = member === write.member && wasLeader && state.isLeader && state.term === term;
+  if (!hasLedSince || term === undefined || log === undefined) return undefined;
+  return lastIndexOf(log) + 1;
+}
+
+const maxShownValues = 5;
+
+/** For example, "[v1, v2]". Of a long list we show only the end, which is where a stale read differs. */
+function formatValues(values: readonly number[]): string {
+  const shown = values.slice(-maxShownValues).map(labelValue);
+  return `[${values.length > maxShownValues ? "…, " : ""}${shown.join(", ")}]`;
+}
+
+/** The requests that each field of a response may name, and what an error message calls them. */
 const requestsByField: Record<keyof ClientEvents, { ops: readonly string[]; noun: string }> = {
-  acked: writes,
-  refused: writes,
+  acked: { ops: ["propose"], noun: "writes that were proposed" },
+  refused: { ops: ["propose"], noun: "writes that were proposed" },
   unknown: { ops: ["propose", "read"], noun: "writes and reads that have begun" },
   reads: { ops: ["read"], noun: "reads that have begun" },
 };

@@ -1,33 +1,64 @@
 /**
- * What each recovery demands: the cluster elects a leader, its followers catch up, all apply a new write, and no client
- * is left waiting. A function returns false or null if nothing more can be demanded, as `reachGoal` does.
+ * Defines what every liveness check requires: the cluster elects a leader, the followers catch up, all
+ * apply a new write, and no client is left waiting.
+ *
+ * The order matters, because a new write repairs a lot. For example, a leader that never resends a lost
+ * append still brings its follower up to date with the next write, although an idle cluster would stay
+ * stuck. So we first require everything that must happen without a write.
+ *
+ * Like `reachGoal`, these functions return false or null if the check must stop without a violation.
  */
 
 import { isSubset } from "es-toolkit";
 
 import { formatCountWithNoun } from "#traces/util/format.ts";
-import type { FaultFreeCluster } from "./fault-free-cluster.ts";
 import type { ClientRequest } from "./client-checks.ts";
-import { formatMemberIds, reachGoal } from "./wait-for-goal.ts";
+import type { FaultFreeCluster } from "./fault-free-cluster.ts";
+import { labelMember, labelMembers, labelValue } from "./labels.ts";
+import type { RecoveryCost } from "./liveness-record.ts";
 import { hasOpenEntry, reportedTermAt, type MemberState } from "./member-state.ts";
 import { countRounds } from "./rounds.ts";
-import type { RecoveryCost } from "./run.ts";
 import { isSameSet } from "./voter-checks.ts";
+import { reachGoal } from "./wait-for-goal.ts";
 
-/** Waits for a leader whose write all voters apply, and returns what that took. */
-export async function awaitStableLeader(cluster: FaultFreeCluster): Promise<RecoveryCost | null> {
-  const [start, commands] = [cluster.now, cluster.run.observations.length];
+/**
+ * Waits for a leader whose write all running members apply, and returns what that took.
+ *
+ * @param firstObservation - The position in `run.observations` from which to count elections.
+ */
+export async function awaitStableLeader(
+  cluster: FaultFreeCluster,
+  firstObservation = cluster.run.observations.length,
+): Promise<RecoveryCost | null> {
+  const startTick = cluster.now;
   await cluster.tick();
-  const hasSettled =
+  const hasConverged =
     (await commitWithoutWrite(cluster)) &&
     (await catchUpWithoutWrite(cluster)) &&
+    (await finishReadsWithoutWrite(cluster)) &&
     (await writeToAll(cluster));
-  if (!hasSettled) return null;
-  const ticks = Math.max(0, cluster.leaderSince - start);
-  return { elections: countRounds(cluster.run.observations.slice(commands)), ticks };
+  if (!hasConverged) return null;
+
+  return {
+    elections: countRounds(cluster.run.observations.slice(firstObservation)),
+    ticks: Math.max(0, cluster.leaderSince - startTick),
+  };
 }
 
-/** A new write would hide that the client of an earlier one waits for ever. */
+/** Checks ElectionRounds. `when` begins the message, as in "after the faults stopped". */
+export function checkElectionCount(
+  { run }: FaultFreeCluster,
+  { elections }: RecoveryCost,
+  when: string,
+): void {
+  const { maxRounds = Infinity } = run.options;
+  if (elections > maxRounds)
+    run.fail(
+      "ElectionRounds",
+      `${when}, the cluster needed ${formatCountWithNoun(elections, "election")} to recover, and the limit is ${maxRounds}`,
+    );
+}
+
 async function commitWithoutWrite(cluster: FaultFreeCluster): Promise<boolean> {
   const isReached = (): boolean => !hasOpenEntry(cluster.run.states[cluster.leader]!);
   if (isReached()) return true;
@@ -35,116 +66,132 @@ async function commitWithoutWrite(cluster: FaultFreeCluster): Promise<boolean> {
   return reachGoal(cluster, {
     name: "commit",
     isReached,
-    describeLack: () => "the leader does not commit its last entry",
+    describeFailure: () => "the leader did not commit its last entry",
   });
 }
 
-/** A new write would hide that a follower gets what it has missed only together with that. */
 async function catchUpWithoutWrite(cluster: FaultFreeCluster): Promise<boolean> {
   const { run } = cluster;
-  const listLaggards = (): number[] => {
+  const listLagging = (): number[] => {
     const { log, commit = 0, term } = run.states[cluster.leader]!;
-    // A leader need not know where its followers stand until it has committed in its own term.
+    // A leader need not find out how far its followers are until it has committed an entry in its term.
     if (log === undefined || reportedTermAt(log, commit) !== term) return [];
     return cluster.listLeaderAndFollowers().filter((id) => {
       const state = run.states[id]!;
       return state.commit! < commit || state.applied.length < run.clients.chosen.length;
     });
   };
-  if (run.options.hello.limits?.includes("own-quorums") || listLaggards().length === 0) return true;
+  if (run.options.hello.limits?.includes("own-quorums") || listLagging().length === 0) return true;
 
   return reachGoal(cluster, {
     name: "catch up",
-    isReached: () => listLaggards().length === 0,
-    describeLack: () =>
-      `what the leader has committed does not reach ${formatMemberIds(listLaggards())}`,
+    isReached: () => listLagging().length === 0,
+    describeFailure: () =>
+      `${labelMembers(listLagging())} did not catch up with the leader's commit index`,
   });
 }
 
-export function limitRounds(
-  cluster: FaultFreeCluster,
-  { elections }: RecoveryCost,
-  when: string,
-): void {
-  const { maxRounds = Infinity } = cluster.run.options;
-  if (elections > maxRounds)
-    cluster.run.fail(
-      "ElectionRounds",
-      `${when}, the recovery took ${formatCountWithNoun(elections, "election")}, and the limit is ${maxRounds}`,
-    );
-}
+/** A read that waits for a log index which only a later write will fill would hang in an idle cluster. */
+async function finishReadsWithoutWrite(cluster: FaultFreeCluster): Promise<boolean> {
+  const reads = listOwedResults(cluster).filter(({ op }) => op === "read");
+  if (reads.length === 0) return true;
 
-export async function writeToAll(cluster: FaultFreeCluster): Promise<boolean> {
-  const { run } = cluster;
-  const first = run.nextRequest;
-  const hasWrite = (id: number): boolean => run.states[id]!.applied.some((each) => each >= first);
-
-  const isCommitted = await reachGoal(cluster, {
-    name: "write",
-    asksForWrite: true,
-    isReached: () => hasWrite(cluster.leader),
-    ask: () => cluster.write(),
-    describeLack: () => "no new write is applied",
-  });
-  if (!isCommitted) return false;
-
-  const listLaggards = (): number[] =>
-    cluster.listLeaderAndFollowers().filter((id) => !hasWrite(id));
-  cluster.isMembershipSettled = true;
-  const isApplied = await reachGoal(cluster, {
-    name: "catch up",
-    isReached: () => listLaggards().length === 0,
-    describeLack: () => `a new write is not applied by ${formatMemberIds(listLaggards())}`,
-  });
-  return isApplied && agreeOnVoters(cluster);
-}
-
-/** This finds what SameLogSameVoters does, although later, if the adapter reports no `votersIndex`. */
-async function agreeOnVoters(cluster: FaultFreeCluster): Promise<boolean> {
-  const { states } = cluster.run;
-  const listDissenters = (): number[] =>
-    cluster.listLeaderAndFollowers().filter((id) => dissents(states[id]!, states[cluster.leader]!));
-
-  return reachGoal(cluster, {
-    name: "voters",
-    isReached: () => listDissenters().length === 0,
-    describeLack: () =>
-      `the leader's voters and learners are not adopted by ${formatMemberIds(listDissenters())}`,
-  });
-}
-
-/** A library may keep its learners out of the log, so that only the leader knows them. */
-function dissents(follower: MemberState, { voters, learners = [] }: MemberState): boolean {
-  if (follower.voters === undefined || voters === undefined) return false;
-  return !isSameSet(follower.voters, voters) || !isSubset(learners, follower.learners ?? []);
-}
-
-/**
- * A deposed leader may answer a client only once the index of its write is taken by another. So there are new
- * writes for as long as an old request waits. A member that is no longer part of the cluster learns nothing.
- */
-export async function awaitClientResults(cluster: FaultFreeCluster): Promise<boolean> {
-  const { run } = cluster;
-  const { waiting } = run.clients;
-  const promised = [...waiting].filter(({ op }) => run.options.hello.answers?.includes(op));
-  const findUnanswered = (): ClientRequest | undefined => {
-    const members = cluster.listLeaderAndFollowers();
-    return promised.find((request) => waiting.has(request) && members.includes(request.member));
-  };
-
-  let burst = promised.length;
   return reachGoal(cluster, {
     name: "answer",
     property: "ClientsGetAnswers",
-    asksForWrite: true,
-    isReached: () => findUnanswered() === undefined,
-    ask: async () => {
-      for (let i = 0; i < burst; i += 1) await cluster.write();
-      burst = 1;
-    },
-    describeLack: () => {
-      const { op, id, member } = findUnanswered() ?? promised[0]!;
-      return `member ${member} does not answer the client of ${op === "read" ? "read" : "write"} ${id}`;
-    },
+    forbidsExtraWrites: true,
+    isReached: () => findWaiting(cluster, reads) === undefined,
+    describeFailure: () => describeWaiting(findWaiting(cluster, reads) ?? reads[0]!),
   });
+}
+
+/** Requires that the leader commits a new write, that all its followers apply it, and that they share its configuration. */
+export async function writeToAll(cluster: FaultFreeCluster): Promise<boolean> {
+  const { run } = cluster;
+  const firstValue = run.nextRequest;
+  const hasNewWrite = (id: number): boolean =>
+    run.states[id]!.applied.some((value) => value >= firstValue);
+
+  const isCommitted = await reachGoal(cluster, {
+    name: "write",
+    submitsWrites: true,
+    isReached: () => hasNewWrite(cluster.leader),
+    submit: () => cluster.write(),
+    describeFailure: () => "no new write was applied",
+  });
+  if (!isCommitted) return false;
+
+  cluster.isMembershipSettled = true;
+  const listLagging = (): number[] =>
+    cluster.listLeaderAndFollowers().filter((id) => !hasNewWrite(id));
+  const isApplied = await reachGoal(cluster, {
+    name: "catch up",
+    isReached: () => listLagging().length === 0,
+    describeFailure: () => `${labelMembers(listLagging())} did not apply a new write`,
+  });
+  return isApplied && agreeOnConfiguration(cluster);
+}
+
+/** Finds the same bugs as SameLogSameVoters, though later, if the adapter does not report `votersIndex`. */
+async function agreeOnConfiguration(cluster: FaultFreeCluster): Promise<boolean> {
+  const { states } = cluster.run;
+  const listDisagreeing = (): number[] =>
+    cluster.listLeaderAndFollowers().filter((id) => !agrees(states[id]!, states[cluster.leader]!));
+
+  return reachGoal(cluster, {
+    name: "voters",
+    isReached: () => listDisagreeing().length === 0,
+    describeFailure: () =>
+      `${labelMembers(listDisagreeing())} did not adopt the leader's voters and learners`,
+  });
+}
+
+/** A library may keep its learners out of the log, so a follower may know fewer of them than the leader. */
+function agrees(follower: MemberState, leader: MemberState): boolean {
+  if (follower.voters === undefined || leader.voters === undefined) return true;
+  return (
+    isSameSet(follower.voters, leader.voters) &&
+    isSubset(leader.learners ?? [], follower.learners ?? [])
+  );
+}
+
+/**
+ * Requires a result for each request that still waits. Unlike a read, a write may need help from further
+ * writes: a former leader can tell that its entry was lost only once another entry is committed at that index.
+ */
+export async function awaitClientResults(cluster: FaultFreeCluster): Promise<boolean> {
+  const requests = listOwedResults(cluster);
+
+  // Each waiting write occupies one index, so the first attempt submits enough writes to fill them all.
+  let writeCount = requests.length;
+  return reachGoal(cluster, {
+    name: "answer",
+    property: "ClientsGetAnswers",
+    submitsWrites: true,
+    isReached: () => findWaiting(cluster, requests) === undefined,
+    submit: async () => {
+      for (let i = 0; i < writeCount; i += 1) await cluster.write();
+      writeCount = 1;
+    },
+    describeFailure: () => describeWaiting(findWaiting(cluster, requests) ?? requests[0]!),
+  });
+}
+
+/** Lists the waiting requests for which the adapter has promised a result, by listing their kind in `answers`. */
+const listOwedResults = ({ run }: FaultFreeCluster): ClientRequest[] =>
+  [...run.clients.waiting].filter(({ op }) => run.options.hello.answers?.includes(op));
+
+/** Ignores the requests at members outside the configuration, since those never hear from the leader again. */
+function findWaiting(
+  cluster: FaultFreeCluster,
+  requests: readonly ClientRequest[],
+): ClientRequest | undefined {
+  const members = cluster.listLeaderAndFollowers();
+  const { waiting } = cluster.run.clients;
+  return requests.find((request) => waiting.has(request) && members.includes(request.member));
+}
+
+function describeWaiting({ op, id, member }: ClientRequest): string {
+  const request = op === "read" ? "a read" : `the write of ${labelValue(id)}`;
+  return `${labelMember(member)} returned no result for ${request}`;
 }

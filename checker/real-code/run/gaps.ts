@@ -1,16 +1,18 @@
 /**
- * Says what is missing where in a cluster that is stuck. With the logs 1 2 2| at the leader and 1|2 at a
- * follower, that follower lacks entry 3.
+ * Finds what the followers of a stuck cluster are missing, so that a liveness failure can point to it.
+ *
+ * For example, if the leader n1 has the log t1 t2 t2 and n2 has t1 t2, the report says "n2 still lacks
+ * index 3 from the leader n1".
  */
 
-import { formatList } from "#traces/util/format.ts";
+import { labelMember, labelMembers } from "./labels.ts";
 import { findLastAgreedIndex, lastIndexOf, type MemberState } from "./member-state.ts";
 
-/** The first thing that a follower has not got from the leader. */
+/** The first thing that a follower has not received from the leader. */
 export interface LogGap {
   readonly member: number;
   readonly leader: number;
-  /** The entry itself, or the news that it is committed. */
+  /** Whether the follower lacks the entry at `index`, or only does not know that it is committed. */
   readonly lacks: "entry" | "commit";
   readonly index: number;
 }
@@ -26,29 +28,27 @@ export function findGaps(running: ReadonlyMap<number, LogState>): LogGap[] {
   const leaders = [...running].filter(([, { isLeader }]) => isLeader);
   const [latest] = leaders.toSorted(([, a], [, b]) => (b.term ?? 0) - (a.term ?? 0));
   if (latest === undefined) return [];
-  const [leader, { log: whole, commit: committed = 0, voters }] = latest;
-  if (whole === undefined) return [];
+  const [leader, { log: leaderLog, commit: leaderCommit = 0, voters }] = latest;
+  if (leaderLog === undefined) return [];
 
   return [...running].flatMap(([member, { log, commit = Infinity }]): LogGap[] => {
     if (log === undefined || voters?.includes(member) === false) return [];
-    const common = findLastAgreedIndex(whole, log);
-    if (common < lastIndexOf(whole)) return [{ member, leader, lacks: "entry", index: common + 1 }];
-    return commit < committed ? [{ member, leader, lacks: "commit", index: commit + 1 }] : [];
+    const common = findLastAgreedIndex(leaderLog, log);
+    if (common < lastIndexOf(leaderLog))
+      return [{ member, leader, lacks: "entry", index: common + 1 }];
+    return commit < leaderCommit ? [{ member, leader, lacks: "commit", index: commit + 1 }] : [];
   });
 }
 
-/** Returns a verb phrase, such as "still lacks entry 11 from the leader, member 1". */
-export function describeGap({ leader, lacks, index }: LogGap, isPlural = false): string {
+/** Describes the first gap, naming all members that share it. For example: "n2 and n3 still lack index 11 from the leader n1". */
+export function describeFirstGap(gaps: readonly LogGap[]): string | undefined {
+  if (gaps.length === 0) return undefined;
+  const { leader, lacks, index } = gaps[0]!;
+  const same = gaps.filter((gap) => gap.lacks === lacks && gap.index === index);
+  const members = labelMembers(same.map(({ member }) => member));
+  const isPlural = same.length > 1;
+
   if (lacks === "entry")
-    return `still ${isPlural ? "lack" : "lacks"} entry ${index} from the leader, member ${leader}`;
-  return `still ${isPlural ? "do" : "does"} not know that the leader, member ${leader}, has committed entry ${index}`;
-}
-
-/** Returns a clause for each different gap, such as "members 2 and 3 still lack entry 11 from …". */
-export function describeGaps(gaps: readonly LogGap[]): string[] {
-  return Array.from(Map.groupBy(gaps, (gap) => describeGap(gap)).values(), (same) => {
-    const names = formatList(same.map(({ member }) => String(member)));
-    const isPlural = same.length > 1;
-    return `${isPlural ? "members" : "member"} ${names} ${describeGap(same[0]!, isPlural)}`;
-  });
+    return `${members} still ${isPlural ? "lack" : "lacks"} index ${index} from the leader ${labelMember(leader)}`;
+  return `${members} still ${isPlural ? "do" : "does"} not know that the leader ${labelMember(leader)} has committed index ${index}`;
 }

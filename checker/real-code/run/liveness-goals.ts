@@ -1,149 +1,167 @@
-/** What a cluster must manage once it has recovered. A fault may have left a library unable to do just one of these. */
+/**
+ * Defines the goals that a cluster must reach after it has converged.
+ *
+ * A fault can leave a library able to commit writes, but unable to do one other thing. For example, a flag
+ * that says "a membership change is in progress" may never be cleared, so that every later change is
+ * rejected. Each goal therefore makes one kind of request, and retries until it succeeds.
+ *
+ * Like `reachGoal`, these functions return false if the liveness check must stop without a violation.
+ */
 
-import { intersection, without } from "es-toolkit";
+import { intersection } from "es-toolkit";
 
-import { evenChancePercent } from "#checker/core/random.ts";
+import { writeToAll } from "./convergence.ts";
 import type { FaultFreeCluster } from "./fault-free-cluster.ts";
-import { lastingTimeouts, reachGoal } from "./wait-for-goal.ts";
+import { labelMember } from "./labels.ts";
+import { rejoinAfterPartition, rejoinAfterReboot } from "./rejoin.ts";
 import type { LivenessGoalName } from "./schedule.ts";
-import { limitRounds, awaitStableLeader, writeToAll } from "./convergence.ts";
+import { reachGoal, stableLeaderTimeouts } from "./wait-for-goal.ts";
 
-/** Long enough for any follower to campaign twice, so that its term is ahead of the others'. */
-const cutOffTimeouts = 2;
-
-/** Returns false if nothing more can be demanded, as `reachGoal` does. */
 export function pursueLivenessGoal(
   cluster: FaultFreeCluster,
-  task: LivenessGoalName,
+  goal: LivenessGoalName,
 ): Promise<boolean> {
-  switch (task) {
+  switch (goal) {
     case "stay":
       return keepLeader(cluster);
     case "read":
       return readAtLeader(cluster);
     case "forward":
-      return askFollowers(cluster);
+      return submitAtFollowers(cluster);
     case "change":
-      return changeMembers(cluster);
+      return changeMembership(cluster);
     case "transfer":
-      return transferLeadership(cluster);
+      return transferLeadership(cluster, "leader");
     case "incident":
+      return rejoinAfterPartition(cluster);
     case "reboot":
-      return stageIncident(cluster);
+      return rejoinAfterReboot(cluster);
   }
 }
 
-function listOtherVoters({ run, running, leader }: FaultFreeCluster): number[] {
-  return running.filter((id) => id !== leader && run.votersOf(leader).includes(id));
-}
-
-/** A library may hand over once, for example to a preferred leader. But some leader must last. */
+/**
+ * Checks EventuallyStableLeader. Usually the current leader simply survives one more election timeout.
+ * A library may also move the leadership on its own, for example to a preferred member, but then some
+ * later leader must last.
+ */
 async function keepLeader(cluster: FaultFreeCluster): Promise<boolean> {
-  const { electionTicks } = cluster;
-  const start = cluster.now;
+  const { electionTicks, now: start } = cluster;
   const { livenessTimeouts } = cluster.run.options;
 
-  while (cluster.now - start < (livenessTimeouts + lastingTimeouts) * electionTicks) {
+  while (cluster.now - start < (livenessTimeouts + stableLeaderTimeouts) * electionTicks) {
     await cluster.tick();
     if (cluster.mayLackQuorum) return cluster.abandon();
-    const reign = cluster.leader === 0 ? 0 : cluster.now - Math.max(start, cluster.leaderSince);
-    const neededTimeouts = cluster.leaderSince <= start ? 1 : lastingTimeouts;
-    if (reign > neededTimeouts * electionTicks) return true;
+    if (cluster.leader === 0) continue;
+    const ticksAsLeader = cluster.now - Math.max(start, cluster.leaderSince);
+    const requiredTimeouts = cluster.leaderSince <= start ? 1 : stableLeaderTimeouts;
+    if (ticksAsLeader > requiredTimeouts * electionTicks) return true;
   }
   cluster.run.fail(
     "EventuallyStableLeader",
-    `without any fault, no leader lasts for ${lastingTimeouts} election timeouts, within ${livenessTimeouts}`,
+    `in ${livenessTimeouts} election timeouts without any fault, no leader lasted for ${stableLeaderTimeouts} of them`,
   );
   return false;
 }
 
 function readAtLeader(cluster: FaultFreeCluster): Promise<boolean> {
   const { run } = cluster;
-  const first = run.nextRequest;
+  const firstRead = run.nextRequest;
   return reachGoal(cluster, {
     name: "read",
-    isReached: () => run.clients.lastAnsweredRead >= first,
-    ask: () => cluster.takeStep("read", cluster.leader, run.nextRequest),
-    describeLack: () => "no read is answered",
+    isReached: () => run.clients.lastAnsweredRead >= firstRead,
+    submit: () => cluster.takeStep("read", cluster.leader, run.nextRequest),
+    describeFailure: () => "no read was served",
   });
 }
 
-/** Makes the requests that the adapter lists in `forwards`. A transfer comes last, since a new leader mends much. */
-async function askFollowers(cluster: FaultFreeCluster): Promise<boolean> {
+/** Submits each kind of request in the adapter's `forwards` to each member that should forward it. */
+async function submitAtFollowers(cluster: FaultFreeCluster): Promise<boolean> {
   const { run } = cluster;
   const { forwards, ops } = run.options.hello;
   const isForwarded = (op: "propose" | "read" | "transfer"): boolean =>
     forwards?.includes(op) === true && (op === "propose" || ops?.includes(op) === true);
-  const followers = cluster.listLeaderAndFollowers().filter((id) => id !== cluster.leader);
   const clients = (["read", "propose"] as const)
     .filter(isForwarded)
-    .flatMap((op) => followers.map((member) => ({ op, member, attempts: [] as number[] })));
+    .flatMap((op) =>
+      listForwarders(cluster).map((member) => ({ op, member, requestIds: [] as number[] })),
+    );
 
   const { chosen, answeredReads } = run.clients;
   const hasSucceeded = (id: number): boolean => answeredReads.has(id) || chosen.includes(id);
-  // A change that was under way may have removed a member since.
+  // A membership change that was in progress may have removed or demoted a client's member since.
   const listUnserved = (): typeof clients =>
     clients.filter(
-      ({ member, attempts }) =>
-        !attempts.some(hasSucceeded) && cluster.listLeaderAndFollowers().includes(member),
+      ({ member, requestIds }) =>
+        !requestIds.some(hasSucceeded) &&
+        (member === cluster.leader || listForwarders(cluster).includes(member)),
     );
 
   const areServed = await reachGoal(cluster, {
     name: "forward",
-    asksForWrite: isForwarded("propose"),
+    submitsWrites: isForwarded("propose"),
     isReached: () => listUnserved().length === 0,
-    ask: async () => {
-      for (const { op, member, attempts } of listUnserved()) {
-        attempts.push(run.nextRequest);
+    submit: async () => {
+      for (const { op, member, requestIds } of listUnserved()) {
+        requestIds.push(run.nextRequest);
         await cluster.takeStep(op, member, run.nextRequest);
       }
     },
-    describeLack: () => {
+    describeFailure: () => {
       const { op, member } = listUnserved()[0] ?? clients[0]!;
-      return `no ${op === "read" ? "read" : "write"} at member ${member} succeeds`;
+      return `no ${op === "read" ? "read" : "write"} on ${labelMember(member)} succeeded`;
     },
   });
+  // The transfer comes last, because a new leader would reset the state in which forwarding is stuck.
   if (!areServed || !isForwarded("transfer")) return areServed;
-  return transferLeadership(cluster, true);
+  return transferLeadership(cluster, "follower");
 }
 
-/** @param isForwarded - Whether a learner is asked, or else a follower, and not the leader. */
+/** Lists the followers, and also the learners unless the adapter has declared that they do not forward. */
+function listForwarders(cluster: FaultFreeCluster): number[] {
+  const { run, leader } = cluster;
+  const others = cluster.listLeaderAndFollowers().filter((id) => id !== leader);
+  if (!run.options.hello.limits?.includes("no-learner-forwarding")) return others;
+  return intersection(others, run.votersOf(leader));
+}
+
+/** @param submittedTo - "follower" prefers a learner if one forwards, since that path is tested least. */
 async function transferLeadership(
   cluster: FaultFreeCluster,
-  isForwarded = false,
+  submittedTo: "leader" | "follower",
 ): Promise<boolean> {
-  const heirs = listOtherVoters(cluster);
-  if (heirs.length === 0) return true;
+  const { run, random } = cluster;
+  const otherVoters = cluster.listOtherVoters();
+  if (otherVoters.length === 0) return true;
+  const transferee = random.pick(otherVoters);
 
-  const heir = cluster.random.pick(heirs);
-  const drawn = isForwarded ? cluster.random.shuffle(cluster.running) : [];
-  const findAsked = (): number => {
-    const { learners } = cluster.run.states[cluster.leader]!;
-    const followers = without(cluster.listLeaderAndFollowers(), cluster.leader);
-    const candidates = intersection(drawn, followers);
-    return candidates.find((id) => learners?.includes(id)) ?? candidates[0] ?? cluster.leader;
+  const preferenceOrder = submittedTo === "follower" ? random.shuffle(cluster.running) : [];
+  const selectRecipient = (): number => {
+    const { learners } = run.states[cluster.leader]!;
+    const forwarders = intersection(preferenceOrder, listForwarders(cluster));
+    return forwarders.find((id) => learners?.includes(id)) ?? forwarders[0] ?? cluster.leader;
   };
-  // The heir may hand over again within the same tick.
-  let checked = cluster.run.observations.length;
-  const hasLed = (): boolean => {
-    const news = cluster.run.observations.slice(checked);
-    checked += news.length;
-    return news.some(({ member, after }) => member === heir && after.isLeader);
+
+  // The transferee may pass the leadership on within the same tick, so we must look at every response.
+  let checkedCount = run.observations.length;
+  const hasTransfereeLed = (): boolean => {
+    const unchecked = run.observations.slice(checkedCount);
+    checkedCount += unchecked.length;
+    return unchecked.some(({ member, after }) => member === transferee && after.isLeader);
   };
+
   const isTransferred = await reachGoal(cluster, {
     name: "transfer",
-    isReached: hasLed,
-    ask: () => cluster.takeStep("transfer", findAsked(), heir),
-    describeLack: () => `no transfer to member ${heir} succeeds`,
+    isReached: hasTransfereeLed,
+    submit: () => cluster.takeStep("transfer", selectRecipient(), transferee),
+    describeFailure: () => `no leadership transfer to ${labelMember(transferee)} succeeded`,
   });
   return isTransferred && writeToAll(cluster);
 }
 
-async function changeMembers(cluster: FaultFreeCluster): Promise<boolean> {
+async function changeMembership(cluster: FaultFreeCluster): Promise<boolean> {
   const { run } = cluster;
   const change = pickChange(cluster);
   if (change === null) return true;
-
   const { op, target } = change;
 
   const isChanged = await reachGoal(cluster, {
@@ -151,71 +169,34 @@ async function changeMembers(cluster: FaultFreeCluster): Promise<boolean> {
     isReached: () =>
       run.votersOf(cluster.leader).includes(target) === (op === "add") &&
       !run.states[cluster.leader]!.outgoing?.length,
-    ask: () => {
+    submit: () => {
       if (op === "add") cluster.switchOn(target);
       return cluster.takeStep(op, cluster.leader, target);
     },
-    describeLack: () => `no request to ${op} member ${target} succeeds`,
+    describeFailure: () => `no request to ${op} ${labelMember(target)} succeeded`,
   });
   return isChanged && writeToAll(cluster);
 }
 
-/** Picks a member that is down to remove, a spare or a learner to add, or else a follower of three or more voters. */
+/** Picks a membership change that any library should accept, or returns null if there is none. */
 function pickChange(cluster: FaultFreeCluster): { op: "add" | "remove"; target: number } | null {
-  const { run } = cluster;
+  const { run, down } = cluster;
   const { voters } = run.states[cluster.leader]!;
   const { ops, sizes } = run.options.hello;
-  const { down } = run.recovery!.plan;
   if (voters === undefined) return null;
-
+  // A library may refuse to shrink below the smallest cluster that it supports.
   const mayShrink = ops?.includes("remove") && voters.length > Math.min(...(sizes ?? [1]));
-  const dead = down.find((id) => voters.includes(id));
-  if (dead !== undefined && mayShrink) return { op: "remove", target: dead };
-  if (down.length > 0) return null;
 
-  const spare = run.members.find((id) => !voters.includes(id) && !run.removed.has(id));
-  if (spare !== undefined && ops?.includes("add")) return { op: "add", target: spare };
-  const followers = listOtherVoters(cluster);
+  // While a member is down, any change other than removing it could cost the cluster its quorum.
+  if (down.length > 0) {
+    const deadVoter = down.find((id) => voters.includes(id));
+    return deadVoter !== undefined && mayShrink ? { op: "remove", target: deadVoter } : null;
+  }
+
+  const nonVoter = run.members.find((id) => !voters.includes(id) && !run.removed.has(id));
+  if (nonVoter !== undefined && ops?.includes("add")) return { op: "add", target: nonVoter };
+
+  const followers = cluster.listOtherVoters();
   if (!mayShrink || voters.length < 3 || followers.length === 0) return null;
   return { op: "remove", target: cluster.random.pick(followers) };
-}
-
-/** The incident: a follower is cut off and campaigns, while the others may go on writing. Then it returns. */
-async function stageIncident(cluster: FaultFreeCluster): Promise<boolean> {
-  const { run } = cluster;
-  const { leader, leaderSince } = cluster;
-  const voters = run.votersOf(leader);
-  const followers = listOtherVoters(cluster);
-  const othersHaveQuorum = voters.includes(leader) && 2 * followers.length > voters.length;
-  if (!othersHaveQuorum || run.options.hello.limits?.includes("own-quorums")) return true;
-
-  const follower = cluster.random.pick(followers);
-  await cutOffFollower(cluster, follower);
-  // If the leader has changed meanwhile, the return would not be to blame for what follows.
-  const isUndisturbed = cluster.leaderSince === leaderSince;
-
-  const cost = await awaitStableLeader(cluster);
-  if (cost === null) return false;
-  if (isUndisturbed)
-    run.recovery!.incident = {
-      ...cost,
-      kind: "partition",
-      hasDeposed: cluster.leaderSince !== leaderSince,
-    };
-  limitRounds(cluster, cost, `after member ${follower} had been cut off and returned`);
-  return true;
-}
-
-async function cutOffFollower(cluster: FaultFreeCluster, follower: number): Promise<void> {
-  const { electionTicks } = cluster;
-  cluster.mark(`${follower} is cut off`);
-  cluster.cutOff = follower;
-  await cluster.loseMessages(follower);
-  if (cluster.random.chance(evenChancePercent)) await cluster.write();
-
-  const ticks = cutOffTimeouts * electionTicks + cluster.random.drawInteger(electionTicks);
-  for (let i = 0; i < ticks; i += 1) await cluster.tick();
-  await cluster.loseMessages(follower);
-  cluster.cutOff = 0;
-  cluster.mark(`${follower} returns`);
 }

@@ -1,30 +1,35 @@
-/** What an adapter has said about one member, and questions about the logs that it reports. */
+/**
+ * Defines the state of a member as its adapter reports it, with helpers for its log and its configuration.
+ *
+ * An adapter sends the whole state in every response, but the checks care only about what changed. So
+ * unchanged parts keep their identity. For example, `after.log === before.log` means that the log is the same.
+ */
 
 import { union } from "es-toolkit";
 
 import type { MemberReport } from "#checker/real-code/protocol/schema.ts";
 import type { JobName } from "./schedule.ts";
 
-/** The terms of a log's entries, from the index `first` on. Only a log from which nothing was compacted is empty. */
+/** The terms of a log's entries, starting at index `first`. A compacted log begins with its snapshot's last entry. */
 export interface ReportedLog {
   readonly first: number;
   readonly terms: readonly number[];
 }
 
-/** Work that a stalled member waits for. */
+/** Background work, such as a disk write, that stays pending while its member is stalled. */
 export interface Job extends JobName {
-  /** The adapter's number for it. */
+  /** The adapter's ID for the job. */
   readonly id: number;
   readonly canFail: boolean;
   readonly note: string | undefined;
 }
 
-/** The fields are those of an answer. One is undefined if the adapter has left it out. */
+/** The protocol (../protocol/schema.ts) describes these fields. One is undefined if the adapter omitted it. */
 export interface MemberState {
   readonly isLeader: boolean;
   readonly isCandidate: boolean;
   readonly isStopped: boolean;
-  /** The writes that its state machine has applied. */
+  /** The values that the state machine has applied, in order. */
   readonly applied: readonly number[];
   readonly term: number | undefined;
   readonly vote: number | undefined;
@@ -59,30 +64,31 @@ export const unstartedState: MemberState = {
 };
 
 /**
- * Reads an answer. Whatever has not changed since `before` stays the same object, so `===` finds changes.
+ * Converts a response into a state that shares its unchanged parts with `before`. Returns `before` itself
+ * if nothing changed.
  *
- * @param step - The ID of the step that gave the command.
+ * @param step - The ID of the step that sent the command. New jobs are named after it.
  */
 export function readMemberState(
-  answer: MemberReport,
+  report: MemberReport,
   before: MemberState,
   step: number,
 ): MemberState {
   const after: MemberState = {
-    isLeader: answer.leader,
-    isCandidate: answer.candidate ?? false,
-    isStopped: answer.stopped ?? false,
-    applied: keepIfEqual(before.applied, answer.applied ?? []),
-    term: answer.term ?? undefined,
-    vote: answer.vote ?? undefined,
-    log: readLog(answer, before.log),
-    commit: answer.commit ?? undefined,
-    voters: answer.voters ? keepIfEqual(before.voters, answer.voters) : undefined,
-    outgoing: answer.outgoing ? keepIfEqual(before.outgoing, answer.outgoing) : undefined,
-    learners: answer.learners ? keepIfEqual(before.learners, answer.learners) : undefined,
-    votersIndex: answer.votersIndex ?? undefined,
-    jobs: readJobs(answer, before.jobs, step),
-    note: answer.note || undefined,
+    isLeader: report.leader,
+    isCandidate: report.candidate ?? false,
+    isStopped: report.stopped ?? false,
+    applied: keepIfEqual(before.applied, report.applied ?? []),
+    term: report.term ?? undefined,
+    vote: report.vote ?? undefined,
+    log: readLog(report, before.log),
+    commit: report.commit ?? undefined,
+    voters: report.voters ? keepIfEqual(before.voters, report.voters) : undefined,
+    outgoing: report.outgoing ? keepIfEqual(before.outgoing, report.outgoing) : undefined,
+    learners: report.learners ? keepIfEqual(before.learners, report.learners) : undefined,
+    votersIndex: report.votersIndex ?? undefined,
+    jobs: readJobs(report, before.jobs, step),
+    note: report.note || undefined,
   };
   return isSameState(before, after) ? before : after;
 }
@@ -103,10 +109,10 @@ const isSameState = (a: MemberState, b: MemberState): boolean =>
   a.jobs === b.jobs &&
   a.note === b.note;
 
-function readJobs(answer: MemberReport, before: readonly Job[], step: number): readonly Job[] {
-  if (!answer.jobs?.length) return noJobs;
+function readJobs(report: MemberReport, before: readonly Job[], step: number): readonly Job[] {
+  if (!report.jobs?.length) return noJobs;
   const named = [...before];
-  const jobs = answer.jobs.map((listed): Job => {
+  const jobs = report.jobs.map((listed): Job => {
     const { id, kind } = listed;
     const canFail = listed.canFail ?? false;
     const note = listed.note || undefined;
@@ -121,12 +127,16 @@ function readJobs(answer: MemberReport, before: readonly Job[], step: number): r
   return jobs.length === before.length && jobs.every((job, i) => job === before[i]) ? before : jobs;
 }
 
-function readLog(answer: MemberReport, before: ReportedLog | undefined): ReportedLog | undefined {
-  if (!answer.log) return undefined;
-  const first = answer.first ?? 1;
-  // If a snapshot has replaced every entry, nothing shows which term the last one had.
-  if (answer.log.length === 0 && (first > 1 || (answer.commit ?? 0) > 0)) return undefined;
-  const terms = keepIfEqual(before?.terms, answer.log);
+function readLog(report: MemberReport, before: ReportedLog | undefined): ReportedLog | undefined {
+  if (!report.log) return undefined;
+  let first = report.first ?? 1;
+  if (report.log.length === 0) {
+    // A snapshot has replaced every entry, so we cannot tell the term of the last one.
+    if (first > 1 || (report.commit ?? 0) > 0) return undefined;
+    // Many log stores return 0 as the first index of an empty log.
+    first = 1;
+  }
+  const terms = keepIfEqual(before?.terms, report.log);
   return terms === before?.terms && first === before.first ? before : { first, terms };
 }
 
@@ -143,7 +153,7 @@ function keepIfEqual(
 export const listAllVoters = ({ voters = [], outgoing = [] }: MemberState): readonly number[] =>
   outgoing.length === 0 ? voters : union(voters, outgoing);
 
-/** Tests whether these members are a majority of the voters that a member knows, in both halves if it has two. */
+/** Tests whether `ids` are a majority in a member's configuration. A joint configuration needs one in each half. */
 export function isQuorumOf(
   { voters = [], outgoing = [] }: MemberState,
   ids: readonly number[],
@@ -153,7 +163,7 @@ export function isQuorumOf(
   return isMajority(voters) && (outgoing.length === 0 || isMajority(outgoing));
 }
 
-/** Tests whether a member's log is more up to date than another's (Raft §5.4.1), as far as both are reported. */
+/** Tests whether a member's log is more up to date than another's (Raft paper, §5.4.1). Without logs, compares the state machines. */
 export function hasBetterLog(a: MemberState, b: MemberState): boolean {
   if (a.log === undefined || b.log === undefined) return a.applied.length > b.applied.length;
   const difference = (a.log.terms.at(-1) ?? 0) - (b.log.terms.at(-1) ?? 0);
@@ -174,7 +184,10 @@ export function findLastAgreedIndex(a: ReportedLog, b: ReportedLog): number {
   return index;
 }
 
-/** Tests whether a leader has yet to commit an entry of its term. An older one may wait for a new write (§5.4.2). */
+/**
+ * Tests whether a leader has an uncommitted entry from its own term. Entries from earlier terms do not count,
+ * because a leader may commit those only together with a new one (Raft paper, §5.4.2).
+ */
 export function hasOpenEntry({ log, commit, term }: MemberState): boolean {
   if (log === undefined || commit === undefined) return false;
   return commit < lastIndexOf(log) && log.terms.at(-1) === term;

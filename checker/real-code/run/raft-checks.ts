@@ -1,6 +1,9 @@
 /**
- * Checks the terms, leaders and logs that an adapter reports. It converts each answer into a member as the
- * model's invariants see it, so those decide, and word the reason.
+ * Checks Raft's invariants about terms, votes and logs, such as Election Safety and Log Matching.
+ *
+ * The invariants are shared with the model checker, so this file converts each reported state into the
+ * model's form. It also decides which of a member's earlier states are binding. For example, a member may
+ * vote for n1 in memory and lose that vote in a restart. That is a violation only if it had told someone.
  */
 
 import { memoize } from "es-toolkit";
@@ -23,6 +26,7 @@ import {
 import type { ObservableMemberState } from "#model/cluster/member.ts";
 import { noNode, type LogIndex, type NodeId, type Term } from "#model/raft/ids.ts";
 import type { LogEntryRun, RaftLog } from "#model/raft/node.ts";
+import { labelMember } from "./labels.ts";
 import { lastIndexOf, reportedTermAt, type MemberState, type ReportedLog } from "./member-state.ts";
 import type { Fail, PropertyName } from "./properties.ts";
 import { isRestartOp, type StepOp } from "./schedule.ts";
@@ -42,19 +46,31 @@ export class RaftChecks {
   /** The last entry that any member is known to have committed. */
   lastCommitted: { readonly index: number; readonly term: number } | null = null;
 
-  /** The first member that has committed that entry, as it was then. */
+  /** The member that first committed that entry, in the state that it had then. */
   #committer: ObservableMemberState | undefined;
   readonly #histories = new Map<NamedInvariant, History>();
-  /** Each member when it last reported its log. */
+  /** Each member's latest state that included a log, indexed by ID. */
   readonly #observed: (ObservableMemberState | undefined)[] = [];
-  /** The latest state in which each member has sent something while its disk worked. */
+  /** The commit index that each member promised in its last response, indexed by ID. */
+  readonly #commits: (number | undefined)[] = [];
+  /** The latest state whose term and vote each member has made known to others, indexed by ID. */
   readonly #announced: (MemberState | undefined)[] = [];
   readonly #leadersByTerm = new Map<number, number>();
 
   constructor(private readonly fail: Fail) {}
 
-  /** @param hasAnnounced - Whether the member has sent a message, and its disk is not stalled. */
-  check(op: StepOp, id: number, before: MemberState, after: MemberState, hasAnnounced: boolean) {
+  /**
+   * @param hasAnnounced - Whether the member sent a message while its disk was not stalled.
+   * @param commit - The commit index that the member has promised. It can lag behind the reported one.
+   */
+  check(
+    op: StepOp,
+    id: number,
+    before: MemberState,
+    after: MemberState,
+    hasAnnounced: boolean,
+    commit = after.commit,
+  ): void {
     const { term } = after;
     if (term === undefined) return;
 
@@ -67,23 +83,27 @@ export class RaftChecks {
 
     const hasNewRole = after.isLeader !== before.isLeader || term !== before.term;
     if (hasNewRole && after.isLeader)
-      this.#extend(electionSafetyInvariant, null, observe(id, after, emptyLog));
-    if (hasNewRole || after.log !== before.log || after.commit !== before.commit)
-      this.#checkLog(id, before, after);
+      this.#extend(electionSafetyInvariant, null, toObservable(id, after, emptyLog));
+    if (hasNewRole || after.log !== before.log || commit !== this.#commits[id])
+      this.#checkLog(id, before, after, commit);
+    this.#commits[id] = commit;
   }
 
   /**
-   * A stalled member may send many things beside a vote that it has not synced, such as a refusal. But what it sends to
-   * a candidate in the step in which it votes for it, and whose arrival elects that candidate, is the vote itself.
+   * Makes a vote binding once it has decided an election, even if the voter's disk was stalled.
    *
-   * @param sending - The step that has sent a message on whose arrival `winner` has become the leader.
-   * @param current - The state of that sender now. It may have restarted since.
+   * A stalled member's messages normally bind it to nothing, because they need not depend on the pending
+   * write. They could be rejections, for example. But if it sends a candidate a message in the step in which it
+   * votes for that candidate, and the candidate wins on receiving it, then that message was the vote.
+   *
+   * @param sending - The step that sent the message on whose arrival `winner` became the leader.
+   * @param current - The sender's state now. It may have restarted and lost the vote in the meantime.
    */
   bindCountedVote(winner: Transition, sending: Transition, current: MemberState): void {
     const { member: id, before, after } = sending;
-    const backsWinner = ({ term, vote }: MemberState): boolean =>
+    const votesForWinner = ({ term, vote }: MemberState): boolean =>
       term !== undefined && term === winner.after.term && vote === winner.member;
-    if (backsWinner(before) || !backsWinner(after)) return;
+    if (votesForWinner(before) || !votesForWinner(after)) return;
 
     this.#checkTerm(id, after, current);
     this.#checkVote(id, after, current);
@@ -97,7 +117,7 @@ export class RaftChecks {
     return index >= log.first && reportedTermAt(log, index) !== term;
   }
 
-  /** @param voters - The states of a membership that has never changed. */
+  /** Checks CommittedOnMajority. Call this only while the membership has never changed. */
   checkMajority(voters: readonly MemberState[]): void {
     let lacking = 0;
     for (const { log } of voters) if (this.lacksCommitted(log)) lacking += 1;
@@ -105,7 +125,7 @@ export class RaftChecks {
     const { index, term } = this.lastCommitted!;
     this.fail(
       "CommittedOnMajority",
-      `entry ${index} of term ${term} is committed, but only ${voters.length - lacking} of ${voters.length} voters have it. Only a library with flexible quorums may declare "own-quorums"`,
+      `index ${index} (term ${term}) is committed, but only ${voters.length - lacking} of ${voters.length} voters have that entry. If the library uses flexible quorums, the adapter must declare "own-quorums"`,
       "",
       [asCommitter(this.#committer!, index)],
     );
@@ -114,38 +134,49 @@ export class RaftChecks {
   #checkTerm(id: number, earlier: MemberState | undefined, state: MemberState): void {
     const floor = earlier?.term;
     if (floor === undefined || state.term === undefined || state.term >= floor) return;
-    const before = observe(id, { ...state, term: floor }, emptyLog);
-    this.#checkTransition(termMonotonicInvariant, before, observe(id, state, emptyLog));
+    const before = toObservable(id, { ...state, term: floor }, emptyLog);
+    this.#checkTransition(termMonotonicInvariant, before, toObservable(id, state, emptyLog));
   }
 
   #checkVote(id: number, earlier: MemberState | undefined, state: MemberState): void {
     const { term, vote } = state;
     if (!earlier?.vote || earlier.term !== term || vote === undefined) return;
-    // Some libraries note the winner of a term in place of their vote, which can elect nobody else.
+    // Some libraries overwrite their vote with the term's leader. That is safe, since it cannot elect anyone else.
     if (vote === this.#leadersByTerm.get(term!)) return;
-    const [before, after] = [earlier, state].map((each) => observe(id, each, emptyLog));
+    const [before, after] = [earlier, state].map((each) => toObservable(id, each, emptyLog));
     this.#checkTransition(voteOncePerTermInvariant, before!, after!);
   }
 
-  #checkLog(id: number, before: MemberState, after: MemberState): void {
+  #checkLog(id: number, before: MemberState, after: MemberState, commit: number | undefined): void {
     const last = this.#observed[id] ?? null;
-    const { log, commit } = after;
+    const { log } = after;
     if (log === undefined) {
-      // A leader whose log is hidden may go on appending, so its last log says nothing about its own term.
+      // A leader may keep appending while its log is hidden. Its last visible log would then seem to lack
+      // entries that are committed in its term, so we stop treating that log as a leader's.
       if (last?.role !== "leader") return;
       this.#observed[id] = { ...last, role: "follower" };
       this.#extend(leaderCompletenessInvariant, last, this.#observed[id]);
       return;
     }
 
-    const member = observe(id, after, log === before.log ? last!.log : toRaftLog(log));
+    const member = toObservable(
+      id,
+      after,
+      log === before.log ? last!.log : toRaftLog(log),
+      commit ?? 0,
+    );
     this.#observed[id] = member;
-    // Without the state before, no entry counts as new. A leader may report one only after it has sent it.
+    // We omit the previous state, so that no entry counts as newly created. A leader's log may show an
+    // entry only after a follower's does, which would otherwise look like two entries at one index.
     if (log !== before.log) this.#extend(logMatchingInvariant, null, member);
     if (commit === undefined) return;
 
     if (commit > lastIndexOf(log))
-      this.#checkTransition(stateMachineSafetyInvariant, observe(id, after, emptyLog, 0), member);
+      this.#checkTransition(
+        stateMachineSafetyInvariant,
+        toObservable(id, after, emptyLog, 0),
+        member,
+      );
     this.#extend(stateMachineSafetyInvariant, last, member);
     this.#extend(leaderCompletenessInvariant, last, member);
 
@@ -177,18 +208,18 @@ export class RaftChecks {
   #report({ name }: NamedInvariant, failure: InvariantFailure | string | null): void {
     if (failure === null) return;
     const involved = typeof failure === "string" ? [] : failure.involvedMembers;
-    this.fail(name, formatInvariantFailure(failure), "", involved);
+    this.fail(name, formatInvariantFailure(failure, labelMember), "", involved);
   }
 }
 
 /**
- * A follower that has neither voted in its term nor stored an entry of it is part of no quorum that elects or
- * commits in that term. So a library may answer a heartbeat before it has synced the term, and then forget it.
+ * Tests whether a follower has neither voted in its term nor stored an entry from it. No election or commit in
+ * that term depends on such a follower. So it may reply to a heartbeat before syncing the term, and then lose it.
  */
 const hasOnlyHeardOfTerm = ({ isLeader, term, vote, log }: MemberState): boolean =>
   !isLeader && vote === 0 && log?.terms.at(-1) !== term;
 
-const observe = (
+const toObservable = (
   id: number,
   state: MemberState,
   log: RaftLog,
@@ -204,7 +235,7 @@ const observe = (
   panic: null,
 });
 
-/** The first entry becomes the compaction point, which the invariants compare like any other entry. */
+/** Converts a log to the model's run-length encoding. The first entry becomes its compaction point, `base`. */
 function toRaftLog({ first, terms }: ReportedLog): RaftLog {
   const toRun = (term: number, last: number) => ({ term, last }) as LogEntryRun;
   if (terms.length === 0) return { base: toRun(0, first - 1), runs: [] };

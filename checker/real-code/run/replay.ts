@@ -1,4 +1,4 @@
-/** Repeats schedules, and compares what two runs have shown. */
+/** Executes a schedule again, for example to confirm a failure, to shrink it, or to test a fix. */
 
 import type { ClusterSlot } from "#checker/real-code/protocol/pool.ts";
 import type { Matching } from "./network.ts";
@@ -6,14 +6,14 @@ import { recover } from "./liveness-check.ts";
 import { Run, type RunOptions } from "./run.ts";
 import type { Schedule } from "./schedule.ts";
 
-/** @throws LimitReachedError, or UsageError if an answer is wrong. */
+/** @throws LimitReachedError, or UsageError if a response is invalid. */
 export async function replaySchedule(
-  lane: ClusterSlot,
+  slot: ClusterSlot,
   { setup, steps, recovery }: Schedule,
   options: RunOptions,
   matching: Matching,
 ): Promise<Run> {
-  const run = new Run(lane, setup, options);
+  const run = new Run(slot, setup, options);
   await run.execute(async () => {
     for (const step of steps) await run.take(step, matching);
     if (recovery !== undefined) await recover(run, recovery);

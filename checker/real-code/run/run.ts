@@ -1,161 +1,176 @@
 /**
- * One execution of a cluster in an adapter. A run turns each step into commands, puts what the members send
- * into its network, checks every answer, and records it. Others choose the steps: the nemesis, a recovery, or
- * a schedule that is being repeated.
+ * Executes one run: a cluster in an adapter, from its first start to a violation or its last step.
+ *
+ * A run does not choose its steps. The caller does, which may be the nemesis, the liveness check or a
+ * replay. For example, if the caller takes the step "deliver this vote request to n2", the run:
+ *
+ * 1. turns the step into commands (step-commands.ts), and sends them to the adapter;
+ * 2. parses n2's response (response-reader.ts);
+ * 3. puts the messages that n2 sent into the network (network.ts);
+ * 4. records all that as an observation, and checks it (safety-checks.ts).
+ *
+ * Every command of a search passes through here, so avoid needless allocations and awaits.
  */
 
 import { range } from "es-toolkit";
 
-import {
-  createResponseError,
-  parseResponse,
-  parseMemberResponse,
-} from "#checker/real-code/protocol/lines.ts";
+import { LimitReachedError } from "#checker/core/explore/limits.ts";
+import { rejectEscape } from "#checker/real-code/protocol/lines.ts";
 import type { ClusterSlot } from "#checker/real-code/protocol/pool.ts";
 import { AdapterCrash } from "#checker/real-code/protocol/process.ts";
-import {
-  responseSchema,
-  type MemberReport,
-  type ReportedMessage,
-  type Command,
-  type Hello,
-  type ResetResponse,
-} from "#checker/real-code/protocol/schema.ts";
-import { LimitReachedError } from "#checker/core/explore/limits.ts";
-import { toPlainLine } from "#traces/util/escape.ts";
-import { findResponseError, membershipOps } from "./response-errors.ts";
-import { ClientChecks, type ClientEvents } from "./client-checks.ts";
-import { readMemberState, unstartedState, type Job, type MemberState } from "./member-state.ts";
+import type { Command, Hello } from "#checker/real-code/protocol/schema.ts";
+import type { ClientChecks } from "./client-checks.ts";
+import type { RecoveryRecord } from "./liveness-record.ts";
+import { unstartedState, type Job, type MemberState } from "./member-state.ts";
 import { Network, type Matching, type RunMessage } from "./network.ts";
+import type { Observation } from "./observation.ts";
+import { describeCrash } from "./panics.ts";
+import { RunViolation, type Fail, type PropertyName } from "./properties.ts";
+import type { RaftChecks } from "./raft-checks.ts";
+import { membershipOps } from "./response-errors.ts";
+import { ResponseReader, type LoggedErrors } from "./response-reader.ts";
+import { SafetyChecks } from "./safety-checks.ts";
+import { isRestartOp, type Schedule, type Setup, type Step, type StepOp } from "./schedule.ts";
 import {
-  createStepCommand,
   createDeliveryCommand,
   createStartCommand,
+  createStepCommand,
   createTickCommand,
+  findJobCommand,
+  StepTranslator,
   type StepCommand,
 } from "./step-commands.ts";
-import { describeCrash, describePanic } from "./panics.ts";
-import { RunViolation, type Fail, type PropertyName } from "./properties.ts";
-import { RaftChecks } from "./raft-checks.ts";
-import {
-  isRestartOp,
-  type RecoveryPlan,
-  type Schedule,
-  type Setup,
-  type Step,
-  type StepOp,
-} from "./schedule.ts";
-import { VoterChecks } from "./voter-checks.ts";
+
+export type { RecoveryCost, RecoveryRecord } from "./liveness-record.ts";
+export type { Observation };
 
 export interface RunOptions {
   readonly hello: Hello;
+  /** The properties whose violations do not end the run. */
   readonly skip: readonly PropertyName[];
-  /** The most elections that a recovery may take. */
+  /** The most elections that the cluster may need to recover. */
   readonly maxRounds?: number | undefined;
-  /** How many of the longest election timeouts each part of a recovery may take. */
+  /** The time for each goal of the liveness check, as a multiple of the longest election timeout. */
   readonly livenessTimeouts: number;
-  /** The number of commands that are left, for all runs that share this object. */
+  /** The number of commands that may still be sent, by all runs that share this object. */
   readonly budget: { left: number };
-  /** Whether commands that are known in advance leave together, which saves their round trips. */
+  /** Whether to send commands that are known in advance as one batch, which saves round trips. */
   readonly sendsAhead?: boolean;
 }
 
-/** The answer to one command. */
-export interface Observation {
-  readonly command: StepCommand;
-  /** The ID of the step that gave the command. */
-  readonly step: number;
-  readonly member: number;
-  /** Whether the member was stalled when it got the command. */
-  readonly wasStalled: boolean;
-  readonly before: MemberState;
-  readonly after: MemberState;
-  readonly delivered: RunMessage | undefined;
-  readonly sent: readonly RunMessage[];
-  readonly clientEvents: ClientEvents;
-}
-
-/** What it took to get a leader whose write all voters have applied. */
-export interface RecoveryCost {
-  readonly elections: number;
-  /** Until that leader was elected. */
-  readonly ticks: number;
-}
-
-export interface RecoveryRecord {
-  readonly plan: RecoveryPlan;
-  /** The number of steps before it. */
-  readonly start: number;
-  /** What has happened that is no step, such as the loss of a request. Each comes before the step with this ID. */
-  readonly marks: { readonly step: number; readonly text: string }[];
-  cost?: RecoveryCost;
-  /** Set if the cluster is stuck, and that is no violation because of `--skip` or the adapter's `limits`. */
-  isExcused?: true;
-  /** Set if nothing more was demanded, since a change of members may have made those that are down indispensable. */
-  isAbandoned?: true;
-  /** What the return of a follower that was cut off has caused. */
-  incident?: RecoveryCost & {
-    readonly kind: "partition" | "followerReboot" | "leaderReboot";
-    readonly hasDeposed: boolean;
-  };
-}
-
-/** An answer, and what it was found to say. */
-interface ReadAnswer {
-  readonly line: string;
-  readonly sent: readonly ReportedMessage[];
-  readonly state: MemberState;
-  readonly clientEvents: ClientEvents;
-}
-
-const answerFields = new Set(Object.keys(responseSchema.properties));
-const noClientEvents: ClientEvents = {};
-const noMessages: readonly RunMessage[] = [];
-
 export class Run {
-  /** The IDs of the members. */
+  /** The IDs of all members, including the standby members. */
   readonly members: readonly number[];
-  /** The latest state of each member, by its ID. */
+  /** The latest state of each member, indexed by ID. */
   readonly states: MemberState[];
   readonly network: Network;
   readonly raft: RaftChecks;
   readonly clients: ClientChecks;
-  readonly #voters: VoterChecks;
 
-  /** The steps that were taken. Those whose commands have no answer are the last of these. */
+  /** The steps so far. If the adapter crashed, the last ones may have no observations. */
   readonly steps: Step[] = [];
   readonly observations: Observation[] = [];
-  /** The fields of its answers that the protocol does not have. */
-  readonly unknownFields = new Set<string>();
-  /** The open bugs that the adapter has seen at work. */
-  readonly triggered = new Set<string>();
-  readonly stalled = new Set<number>();
-  /** The members whose removal or demotion was ever requested. */
-  readonly removed = new Set<number>();
-  /** The members that were ever asked to join, as voters or as learners. */
-  readonly invited = new Set<number>();
-  /** The errors that the library has logged. `first` has the lines of the first one, and is safe to print. */
-  readonly loggedErrors: { count: number; first?: readonly string[] } = { count: 0 };
-  hasMembershipChanges = false;
+  readonly unknownFields: ReadonlySet<string>;
+  readonly triggered: ReadonlySet<string>;
+  readonly loggedErrors: Readonly<LoggedErrors>;
+  /** The adapter's note about the options that it chose for this run. */
+  optionsNote: string | undefined;
   recovery: RecoveryRecord | undefined;
   violation: RunViolation | undefined;
-  #resetNote: string | undefined;
-  /** The highest number of a write or a read so far. */
+
+  /** The members whose disks are stalled now. */
+  readonly stalled = new Set<number>();
+  /** The members that some step asked to remove or demote, whether or not that succeeded. */
+  readonly removed = new Set<number>();
+  /** The members that some step asked to add, as voters or as learners. */
+  readonly invited = new Set<number>();
+  hasMembershipChanges = false;
+  /** The highest ID of a write or a read so far. */
   #lastRequest = 0;
-  /** By the member's ID. */
-  readonly #lastAnswers: (ReadAnswer | undefined)[] = [];
+
+  readonly #translator: StepTranslator;
+  readonly #reader: ResponseReader;
+  readonly #checks: SafetyChecks;
 
   constructor(
-    private readonly lane: ClusterSlot,
+    private readonly slot: ClusterSlot,
     readonly setup: Setup,
     readonly options: RunOptions,
   ) {
+    const { hello } = options;
     this.members = range(1, setup.members + 1);
     this.states = Array<MemberState>(setup.members + 1).fill(unstartedState);
-    this.network = new Network(options.hello.network);
-    this.raft = new RaftChecks(this.fail);
-    this.clients = new ClientChecks(this.fail);
-    this.#voters = new VoterChecks(this.fail);
+    this.network = new Network(hello.network, setup.members);
+    this.#translator = new StepTranslator(hello, setup);
+
+    this.#reader = new ResponseReader(hello, (text) => slot.hideArguments(text));
+    this.unknownFields = this.#reader.unknownFields;
+    this.triggered = this.#reader.triggered;
+    this.loggedErrors = this.#reader.loggedErrors;
+
+    this.#checks = new SafetyChecks(this, hello);
+    this.raft = this.#checks.raft;
+    this.clients = this.#checks.clients;
+  }
+
+  /**
+   * Starts the members, and calls `drive` to take the steps. A violation ends the run early, and is
+   * stored in `violation`.
+   *
+   * @throws LimitReachedError, or UsageError if a response is invalid.
+   */
+  async execute(drive: () => Promise<void>): Promise<void> {
+    try {
+      await this.#reset();
+      await this.#send(this.members.map((id) => createStartCommand(this.setup, id)));
+      await drive();
+    } catch (error) {
+      if (error instanceof RunViolation) this.violation = error;
+      else if (error instanceof AdapterCrash) this.violation = describeCrash(error);
+      else throw error;
+    }
+  }
+
+  /** Takes a step of a schedule. The step is skipped if its message or job does not exist in this run. */
+  async take(step: Step, matching: Matching = "exact"): Promise<void> {
+    const { op, member, seed, id } = step;
+    if (op === "deliver") {
+      const message = this.network.find(member, step.message!, matching);
+      if (message) await this.deliver(message, seed, id);
+    } else if (step.job !== undefined) {
+      const command = findJobCommand(step, this.states[member]!.jobs, matching);
+      if (command) await this.#send([command]);
+    } else {
+      await this.#takeAction(step);
+    }
+  }
+
+  /** Takes a new step that needs neither a message nor a job. */
+  takeNewStep(op: StepOp, member: number, seed: number, arg = 0): Promise<void> {
+    return this.#takeAction({ id: this.nextStepId, op, member, seed, arg, message: undefined });
+  }
+
+  endJob(member: number, job: Job, op: "finish" | "fail", seed: number): Promise<void> {
+    const { kind, cause, nth } = job;
+    return this.take({ id: this.nextStepId, op, member, seed, arg: 0, job: { kind, cause, nth } });
+  }
+
+  deliver(message: RunMessage, seed: number, id = this.nextStepId): Promise<void> {
+    return this.#send([createDeliveryCommand(message, seed, id)]);
+  }
+
+  /** Takes one step per message, in a single batch if the adapter allows that. */
+  deliverEach(messages: readonly RunMessage[], drawSeed: () => number): Promise<void> {
+    const id = this.nextStepId;
+    return this.#send(
+      messages.map((message, i) => createDeliveryCommand(message, drawSeed(), id + i)),
+    );
+  }
+
+  /** Takes one step of a single tick per member, in a single batch if the adapter allows that. */
+  tickEach(members: readonly number[], drawSeed: () => number): Promise<void> {
+    const id = this.nextStepId;
+    return this.#send(members.map((member, i) => createTickCommand(member, drawSeed(), id + i)));
   }
 
   readonly fail: Fail = (property, reason, variety) => {
@@ -166,25 +181,28 @@ export class Run {
     return (this.steps.at(-1)?.id ?? 0) + 1;
   }
 
-  /** The adapter's note on the options that it has chosen. */
-  get optionsNote(): string | undefined {
-    return this.#resetNote && toPlainLine(this.#resetNote);
-  }
-
-  /** The `arg` for the next write or read. */
+  /** An unused ID for a write or a read. */
   get nextRequest(): number {
     return this.#lastRequest + 1;
   }
 
-  /** The schedule that repeats this run. It has a recovery only if the violation is about one. */
+  /**
+   * The schedule that reproduces this run. If the liveness check found a safety violation, its steps
+   * become ordinary steps, which can be shrunk. Only a liveness violation needs the check itself.
+   */
   get schedule(): Schedule {
     const { setup, steps, recovery, violation } = this;
-    const needsRecovery = violation?.isStuck || violation?.property === "ElectionRounds";
-    if (!needsRecovery) return { setup, steps };
+    const needsLivenessCheck = violation?.isStuck || violation?.property === "ElectionRounds";
+    if (!needsLivenessCheck) return { setup, steps };
     return { setup, steps: steps.slice(0, recovery!.start), recovery: recovery!.plan };
   }
 
-  /** Returns the voters as a member sees them. */
+  /** Whether every quorum is known to be a majority of the initial voters. */
+  get needsOnlyMajority(): boolean {
+    return !this.hasMembershipChanges && !this.options.hello.limits?.includes("own-quorums");
+  }
+
+  /** Returns the voters in a member's configuration, or all members if it reports none. */
   votersOf(member: number): readonly number[] {
     const { voters } = this.states[member]!;
     if (voters === undefined) return this.members;
@@ -192,179 +210,48 @@ export class Run {
     return voters.every(isMember) ? voters : voters.filter(isMember);
   }
 
-  /**
-   * Starts the members, and lets `drive` take steps. A violation ends that, and is then in `violation`.
-   *
-   * @throws LimitReachedError, or UsageError if an answer is wrong.
-   */
-  async execute(drive: () => Promise<void>): Promise<void> {
-    try {
-      await this.#reset();
-      await this.#give(this.members.map((id) => createStartCommand(this.setup, id)));
-      await drive();
-    } catch (error) {
-      if (error instanceof RunViolation) this.violation = error;
-      else if (error instanceof AdapterCrash) this.violation = describeCrash(error);
-      else throw error;
-    }
-  }
-
-  /** Takes a step of a schedule, unless it is impossible now. */
-  async take(step: Step, matching: Matching = "exact"): Promise<void> {
-    const { op, member, seed, id } = step;
-    if (step.job !== undefined) return this.#takeJobStep(step, matching);
-    if (op !== "deliver") return this.#takeAction(step);
-    const message = this.network.find(member, step.message!, matching);
-    if (message) await this.deliver(message, seed, id);
-  }
-
-  /** Takes a new step that is no delivery. */
-  takeNewStep(op: StepOp, member: number, seed: number, arg = 0): Promise<void> {
-    return this.#takeAction({ id: this.nextStepId, op, member, seed, arg, message: undefined });
-  }
-
-  /** Takes a new step that ends one of a member's `jobs`. */
-  endJob(member: number, job: Job, op: "finish" | "fail", seed: number): Promise<void> {
-    const { kind, cause, nth } = job;
-    return this.take({ id: this.nextStepId, op, member, seed, arg: 0, job: { kind, cause, nth } });
-  }
-
-  deliver(message: RunMessage, seed: number, id = this.nextStepId): Promise<void> {
-    return this.#give([createDeliveryCommand(message, seed, id)]);
-  }
-
-  /** Takes a step for each of these messages. */
-  deliverEach(messages: readonly RunMessage[], drawSeed: () => number): Promise<void> {
-    const id = this.nextStepId;
-    return this.#give(
-      messages.map((message, i) => createDeliveryCommand(message, drawSeed(), id + i)),
-    );
-  }
-
-  /** Takes a step of one tick at each of these members. */
-  tickEach(members: readonly number[], drawSeed: () => number): Promise<void> {
-    const id = this.nextStepId;
-    return this.#give(members.map((member, i) => createTickCommand(member, drawSeed(), id + i)));
-  }
-
-  #takeAction(step: Step): Promise<void> {
-    const { op, member, arg } = step;
-    switch (op) {
-      case "timeout":
-        return this.#timeOut(step);
-      case "tick":
-        return this.#give(Array<StepCommand>(arg).fill(createStepCommand(step, op, member)));
-      case "disconnect":
-        return this.#disconnect(step);
-      case "restart":
-      case "crash":
-      case "tornRestart":
-        return this.#restart(step);
-      case "sync":
-        return this.#give(this.stalled.has(member) ? [createStepCommand(step, op, member)] : []);
-      default:
-        return this.#give([createStepCommand(step, op, member, arg)]);
-    }
-  }
-
-  async #takeJobStep(step: Step, matching: Matching): Promise<void> {
-    const { op, member } = step;
-    const { kind, cause, nth } = step.job!;
-    const similar = this.states[member]!.jobs.filter(
-      (job) => job.kind === kind && (op === "finish" || job.canFail),
-    );
-    const named = similar.find((job) => job.cause === cause && job.nth === nth);
-    const job = named ?? (matching === "similar" ? similar[0] : undefined);
-    if (job === undefined) return;
-
-    // The step is noted with the name of the job that it has ended, so that an exact replay repeats it.
-    const taken = named ? step : { ...step, job: { kind, cause: job.cause, nth: job.nth } };
-    await this.#give([createStepCommand(taken, op as "finish" | "fail", member, job.id)]);
-  }
-
-  /** Notes a step, unless an earlier command of it has. */
-  #begin(step: Step | undefined): void {
-    if (step === undefined || step === this.steps.at(-1)) return;
-    const { op, member, arg } = step;
-    this.steps.push(step);
-    if (op === "propose" || op === "read") this.#lastRequest = Math.max(this.#lastRequest, arg);
-    if (membershipOps.includes(op)) this.hasMembershipChanges = true;
-    if (op === "remove" || op === "demote") this.removed.add(arg);
-    if (op === "add" || op === "addLearner") this.invited.add(arg);
-    if (op === "stall") this.stalled.add(member);
-    if (op === "sync" || isRestartOp(op)) this.stalled.delete(member);
-    if (op === "disconnect") this.network.breakLink(member, arg);
-    // A member's connections end with its process.
-    if (isRestartOp(op) && this.network.kind === "stream")
-      for (const peer of this.#listPeers(member)) this.network.breakLink(member, peer);
-  }
-
   async #reset(): Promise<void> {
     const { members, voters, seed } = this.setup;
     const reset: Command = { op: "reset", member: members, seed, arg: voters };
     const [line] = await this.#ask([reset]);
-    if (line === undefined) throw this.lane.process!.end!;
-    const { note, panic } = parseResponse(line, reset) as ResetResponse;
-    if (panic) throw describePanic("the adapter", panic, this.lane.hideArguments(panic));
-    if (note) this.#resetNote = this.lane.hideArguments(note);
+    if (line === undefined) throw this.slot.process!.end!;
+    this.optionsNote = this.#reader.readReset(reset, line);
   }
 
-  async #timeOut(step: Step): Promise<void> {
+  #takeAction(step: Step): Promise<void> {
+    if (step.op === "timeout") return this.#tickUntilTimeout(step);
+
+    const commands = this.#translator.listCommands(step, this.stalled.has(step.member));
+    // A connection breaks even if the adapter does not want to be told.
+    if (step.op === "disconnect" && commands.length === 0) this.#recordStep(step);
+    return this.#send(commands);
+  }
+
+  /** Ticks a member until it sends a message, changes its role or starts a job, for at most one election timeout. */
+  async #tickUntilTimeout(step: Step): Promise<void> {
     const { member } = step;
     const { isLeader, jobs } = this.states[member]!;
     const sentBefore = this.network.sent.length;
     const tick = [createStepCommand(step, "tick", member)];
     for (let i = 0; i <= this.options.hello.electionTicks; i += 1) {
-      await this.#give(tick);
+      await this.#send(tick);
       if (this.network.sent.length > sentBefore) return;
       const after = this.states[member]!;
       if (after.isLeader !== isLeader || after.jobs !== jobs) return;
     }
   }
 
-  #restart(step: Step): Promise<void> {
-    const { op, member, arg } = step;
-    const peers =
-      this.network.kind === "stream" && this.#reportsDisconnects ? this.#listPeers(member) : [];
-    const reports = peers.map((peer) => createStepCommand(step, "disconnect", peer, member));
-    return this.#give([
-      ...reports,
-      createStepCommand(step, op as Command["op"], member, op === "tornRestart" ? arg : 0),
-    ]);
-  }
-
-  async #disconnect(step: Step): Promise<void> {
-    const { member, arg: peer } = step;
-    if (!this.#reportsDisconnects) return this.#begin(step);
-    await this.#give([
-      createStepCommand(step, "disconnect", member, peer),
-      createStepCommand(step, "disconnect", peer, member),
-    ]);
-  }
-
-  get #reportsDisconnects(): boolean {
-    return this.options.hello.ops?.includes("disconnect") ?? false;
-  }
-
-  #listPeers(member: number): number[] {
-    return this.members.filter((id) => id !== member);
-  }
-
-  /** Gives commands, and checks their answers one by one. */
-  async #give(orders: readonly StepCommand[]): Promise<void> {
+  /** Sends commands, and observes their responses in order. */
+  async #send(commands: readonly StepCommand[]): Promise<void> {
     const { sendsAhead, budget } = this.options;
-    for (let done = 0; done < orders.length;) {
+    for (let done = 0; done < commands.length;) {
       const size = sendsAhead ? Math.max(1, budget.left) : 1;
-      const batch = orders.length === 1 ? orders : orders.slice(done, done + size);
+      const batch = commands.length === 1 ? commands : commands.slice(done, done + size);
       const lines = await this.#ask(batch);
+      if (lines.length < batch.length) this.#reportMissingResponses(batch, lines);
 
-      if (lines.length < batch.length) {
-        // An adapter that dies may lose the answers to earlier commands, so any of these can be the cause.
-        for (const { step } of batch) this.#begin(step);
-        throw this.lane.process!.end!;
-      }
       for (const line of lines) {
-        this.#observe(orders[done]!, line);
+        this.#observe(commands[done]!, line);
         done += 1;
       }
     }
@@ -374,25 +261,35 @@ export class Run {
     const { budget } = this.options;
     if (budget.left <= 0) throw new LimitReachedError("states");
     budget.left -= commands.length;
-    return this.lane.ask(commands);
+    return this.slot.ask(commands);
   }
 
-  #observe(order: StepCommand, line: string): void {
-    const { member, message: delivered } = order;
+  /** Throws the reason why the adapter's process ended in the middle of a batch. */
+  #reportMissingResponses(batch: readonly StepCommand[], lines: readonly string[]): never {
+    // An adapter that has lost control of a thread may exit or hang afterwards, which is not the library's fault.
+    for (const [i, line] of lines.entries()) rejectEscape(line, batch[i]!);
+
+    // A process that crashes can lose responses that it had buffered, so any command may be the cause.
+    for (const { step } of batch) this.#recordStep(step);
+    throw this.slot.process!.end!;
+  }
+
+  #observe(command: StepCommand, line: string): void {
+    const { member, message: delivered } = command;
     const wasStalled = this.stalled.has(member);
-    this.#begin(order.step);
+    this.#recordStep(command.step);
     if (delivered !== undefined) this.network.markDelivered(delivered);
-    if (delivered !== undefined && delivered.deliveries > 1) this.clients.hasDuplicates = true;
+    const isStalled = this.stalled.has(member);
 
-    const step = order.step?.id ?? 0;
     const before = this.states[member]!;
-    const { state: after, sent: outgoing, clientEvents } = this.#readAnswer(order, line);
+    const response = this.#reader.read(command, line, before, isStalled);
+    const { state: after, clientEvents } = response;
     this.states[member] = after;
-    const sent = this.#collectMessages(order, outgoing, before, after);
+    const sent = this.network.addSent(command, response.sent, before.term, after.term);
 
-    const observation = {
-      command: order,
-      step,
+    const observation: Observation = {
+      command,
+      step: command.step?.id ?? 0,
       member,
       wasStalled,
       before,
@@ -402,110 +299,23 @@ export class Run {
       clientEvents,
     };
     this.observations.push(observation);
-
-    this.#check(order, observation);
+    this.#checks.check(observation, isStalled);
   }
 
-  /** A member that has nothing to do repeats its last answer. */
-  #readAnswer(order: StepCommand, line: string): ReadAnswer {
-    const { member } = order;
-    // Only a stalled member may have jobs, so the same report must be checked again once it is not.
-    const endsStall = order.op === "sync" || isRestartOp(order.op);
-    const last = endsStall ? undefined : this.#lastAnswers[member];
-    if (line === last?.line) return last;
+  /** Appends a step to `steps`, and tracks its effects. Of a step's several commands, only the first does that. */
+  #recordStep(step: Step | undefined): void {
+    if (step === undefined || step === this.steps.at(-1)) return;
+    const { op, member, arg } = step;
+    this.steps.push(step);
+    if (op === "deliver" || op === "tick") return;
 
-    const answer = parseMemberResponse(line, order);
-    return (this.#lastAnswers[member] = {
-      line,
-      sent: answer.sent ?? [],
-      state: this.#readState(order, answer),
-      clientEvents: selectClientEvents(answer),
-    });
-  }
-
-  #readState(order: StepCommand, report: MemberReport): MemberState {
-    const { member } = order;
-    if (report.panic)
-      throw describePanic(`member ${member}`, report.panic, this.lane.hideArguments(report.panic));
-    const problem = findResponseError(report, this.options.hello, this.stalled.has(member));
-    if (problem !== null) throw createResponseError(order, problem);
-    for (const name of report.triggered ?? []) this.triggered.add(name);
-    for (const name in report) if (!answerFields.has(name)) this.unknownFields.add(name);
-    return readMemberState(report, this.states[member]!, order.step?.id ?? 0);
-  }
-
-  #collectMessages(
-    command: StepCommand,
-    outgoing: readonly ReportedMessage[],
-    before: MemberState,
-    { term }: MemberState,
-  ): readonly RunMessage[] {
-    if (outgoing.length === 0) return noMessages;
-    const { member: from, message: answers } = command;
-    const cause = command.step?.id ?? 0;
-    const answersStale = answers !== undefined && answers.term < (before.term ?? 0);
-
-    // A library's threads may send to the members in any order, which must not change the run.
-    const sent = isSortedByReceiver(outgoing) ? outgoing : outgoing.toSorted((a, b) => a.to - b.to);
-    return sent.map(({ to, type, body, note }) => {
-      if (to > this.setup.members)
-        throw createResponseError(
-          command,
-          `sent: expected a "to" from 1 to ${this.setup.members}, the size of this cluster, got ${to}.`,
-        );
-      const nth = this.network.countSent(cause, from, to, type);
-      const message: RunMessage = {
-        from,
-        to,
-        type,
-        cause,
-        nth,
-        body,
-        note: note ?? undefined,
-        term: term ?? 0,
-        answers,
-        answersStale,
-        origin: answers?.origin ?? (command.op as StepOp),
-        deliveries: 0,
-        label: -1,
-      };
-      this.network.add(message);
-      return message;
-    });
-  }
-
-  /** What a client would notice is checked first, since that says more than the broken rule behind it. */
-  #check(command: Command, observation: Observation): void {
-    const { member, wasStalled, before, after, delivered, sent, clientEvents } = observation;
-    const isStalled = this.stalled.has(member);
-    this.clients.check(command, before, after, clientEvents);
-    const hasAnnounced = sent.length > 0 && !isStalled;
-    this.raft.check(command.op as StepOp, member, before, after, hasAnnounced);
-    if (delivered !== undefined && after.isLeader && !before.isLeader) {
-      const sending = this.observations.findLast((each) => each.sent.includes(delivered))!;
-      this.raft.bindCountedVote(observation, sending, this.states[sending.member]!);
-    }
-    // A member that is blocked in a job may have updated its log, and not yet its voters.
-    const judged = wasStalled ? unstartedState : before;
-    if (!isStalled && after !== judged) this.#voters.check(member, judged, after);
-
-    const hasNewLog = after.log !== before.log || after.commit !== before.commit;
-    if (hasNewLog && this.needsOnlyMajority)
-      this.raft.checkMajority(this.states.slice(1, this.setup.voters + 1));
-  }
-
-  /** Whether each quorum is known to be a majority of the first voters. */
-  get needsOnlyMajority(): boolean {
-    return !this.hasMembershipChanges && !this.options.hello.limits?.includes("own-quorums");
+    if (op === "propose" || op === "read") this.#lastRequest = Math.max(this.#lastRequest, arg);
+    if (membershipOps.includes(op)) this.hasMembershipChanges = true;
+    if (op === "remove" || op === "demote") this.removed.add(arg);
+    if (op === "add" || op === "addLearner") this.invited.add(arg);
+    if (op === "stall") this.stalled.add(member);
+    if (op === "sync" || isRestartOp(op)) this.stalled.delete(member);
+    if (op === "disconnect") this.network.breakLink(member, arg);
+    if (isRestartOp(op)) this.network.closeConnections(member);
   }
 }
-
-/** Keeping every answer would cost the garbage collector more than all else in a run. */
-function selectClientEvents(report: MemberReport): ClientEvents {
-  const { acked, refused, unknown, reads } = report;
-  const hasEvents = acked?.length || refused?.length || unknown?.length || reads?.length;
-  return hasEvents ? report : noClientEvents;
-}
-
-const isSortedByReceiver = (messages: readonly { to: number }[]): boolean =>
-  messages.every(({ to }, i) => i === 0 || messages[i - 1]!.to <= to);

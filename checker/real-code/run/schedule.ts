@@ -1,19 +1,23 @@
 /**
- * A schedule is all that it takes to repeat a run: the cluster, the steps, and perhaps a recovery after them.
- * A step means the same if others are removed, and is left out if it has become impossible.
+ * Defines a schedule, which is everything needed to reproduce a run: the cluster's setup, the steps, and
+ * perhaps a liveness check after them.
+ *
+ * The shrinker removes steps, so a step must keep its meaning when earlier ones are gone. For example, a
+ * delivery does not name "the 17th message", but "the vote request that n1 sent to n2 in step 4". If that
+ * message no longer exists, a replay skips the step. Saved runs store the names in this file.
  */
 
 import type { JobKind } from "#checker/real-code/protocol/schema.ts";
 
 export interface Setup {
   readonly members: number;
-  /** The first members are the voters. The others are spares, which `add` can bring in. */
+  /** The first members are the voters. The others are standby members, which a step can add. */
   readonly voters: number;
-  /** The adapter chooses the library's options from this. */
+  /** The adapter chooses the library's options from this seed. */
   readonly seed: number;
 }
 
-/** All but "timeout" are commands of the protocol. That ticks until the member sends something, or its role or jobs change. */
+/** All of these are commands of the protocol, except "timeout", which ticks a member until its timer fires. */
 export const stepOps = [
   "timeout",
   "tick",
@@ -54,16 +58,16 @@ export const opsAboutMembers: readonly StepOp[] = [
 ];
 
 export interface Step {
-  /** IDs rise within a schedule. The first starts of the members have the ID 0. */
+  /** IDs increase within a schedule, but may have gaps. The ID 0 stands for the members' first starts. */
   readonly id: number;
   readonly op: StepOp;
   readonly member: number;
   readonly seed: number;
   /** As in the protocol. For "tick", it is the number of ticks. A step with a `job` has 0. */
   readonly arg: number;
-  /** What a delivery delivers. */
+  /** For "deliver", the message. */
   readonly message?: MessageName | undefined;
-  /** What "finish" or "fail" ends. */
+  /** For "finish" and "fail", the job. */
   readonly job?: JobName | undefined;
 }
 
@@ -72,7 +76,7 @@ export interface JobName {
   readonly kind: JobKind;
   /** The ID of the step in which its member first listed it. */
   readonly cause: number;
-  /** The number of jobs of this kind that the step had already listed there. */
+  /** The number of jobs of this kind that the member had already listed in that step. */
   readonly nth: number;
 }
 
@@ -86,7 +90,7 @@ export interface MessageName {
   readonly nth: number;
 }
 
-/** What a cluster must manage once it has recovered. "incident" cuts a follower off, and lets it return. */
+/** The goals of liveness-goals.ts. "incident" and "reboot" are the two kinds of outage in rejoin.ts. */
 export const livenessGoalNames = [
   "stay",
   "read",
@@ -98,6 +102,7 @@ export const livenessGoalNames = [
 ] as const;
 export type LivenessGoalName = (typeof livenessGoalNames)[number];
 
+/** The plan of a liveness check. Its steps follow from the seed, so a schedule need not list them. */
 export interface RecoveryPlan {
   readonly seed: number;
   /** A minority that stays down. */

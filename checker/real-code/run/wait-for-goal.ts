@@ -1,143 +1,154 @@
 /**
- * Waits for a calm cluster to reach one goal of a recovery, such as "a read is answered".
+ * Lets a fault-free cluster run until it reaches one goal of the liveness check, such as "a read is served".
  *
- * A client asks each new leader at once, and again after every election timeout. Nothing that takes time is
- * demanded of the first attempt, so only a cluster that is stuck can fail.
+ * Only a cluster that is stuck should fail, so the goal's request is made by a persistent client. For
+ * example, a leader may reject a membership change while another is in progress. The client therefore
+ * submits its request to each new leader at once, and again after every election timeout.
  */
 
 import { evenChancePercent } from "#checker/core/random.ts";
-import { formatList } from "#traces/util/format.ts";
 import type { FaultFreeCluster } from "./fault-free-cluster.ts";
-import { describeGaps, findGaps } from "./gaps.ts";
+import { describeFirstGap, findGaps } from "./gaps.ts";
+import { labelMember, labelMembers } from "./labels.ts";
 import type { PropertyName } from "./properties.ts";
-import { hasStrandedVoter } from "./quorums.ts";
-import type { Run } from "./run.ts";
+import { isWaitingForRemovedVoter } from "./quorums.ts";
 
 /** Something that the cluster must achieve while it has a leader. */
 export interface RunGoal {
-  /** Tells this failure from those of other goals. */
+  /** Distinguishes this goal's failures from those of other goals. Saved runs store it as `variety`, so never rename it. */
   readonly name: string;
-  /** Default: EventuallyRecovers. */
+  /** The property that a failure violates. The default is EventuallyRecovers. */
   readonly property?: PropertyName;
   readonly isReached: () => boolean;
-  /** Makes the request. */
-  readonly ask?: () => Promise<void>;
-  /** Whether that request is a write. None of those is lost on purpose, since their elections are counted. */
-  readonly asksForWrite?: boolean;
-  /** Says what is missing, as a clause. */
-  readonly describeLack: () => string;
+  /** Submits the request, if the goal needs one. */
+  readonly submit?: () => Promise<void>;
+  /** Set this if `submit` submits writes. The client then neither drops their messages nor adds writes of its own. */
+  readonly submitsWrites?: boolean;
+  /** Set this if the goal must be reached while no client writes at all. */
+  readonly forbidsExtraWrites?: true;
+  /** Returns a clause such as "no read was served". */
+  readonly describeFailure: () => string;
 }
 
-/** A leader that has been deposed without a fault must then last for this many election timeouts. */
-export const lastingTimeouts = 5;
+/** A leadership counts as stable after this many election timeouts. */
+export const stableLeaderTimeouts = 5;
 
-const election = { name: "leader", describeLack: () => "no leader is elected" };
+const electionGoal = { name: "leader", describeFailure: () => "no leader was elected" };
 
 /**
- * Lets time pass until there is a leader and the goal is reached.
+ * Ticks the cluster until it has a leader and has reached the goal.
  *
- * @returns False if the cluster has lost its quorum, or is stuck and the user has excused that.
+ * @returns False if the liveness check must stop without a violation. Either the cluster may need a member
+ *   that is down, or it is stuck in a way that `--skip` or the adapter's `limits` allow.
+ * @throws RunViolation if the time runs out.
  */
 export async function reachGoal(cluster: FaultFreeCluster, goal: RunGoal): Promise<boolean> {
   const { run, electionTicks } = cluster;
   const { livenessTimeouts, hello } = run.options;
-  const end = cluster.now + livenessTimeouts * electionTicks;
-  // A tick in which members answer each other without end costs as much as a whole timeout.
-  const lastFlood = cluster.floodedTicks + livenessTimeouts;
+  const deadline = cluster.now + livenessTimeouts * electionTicks;
+  // A tick that is flooded with messages costs as many commands as a whole timeout, so it counts as one.
+  const maxFloodedTicks = cluster.floodedTicks + livenessTimeouts;
 
-  const client = new Client(cluster, goal);
-  let ledAt = -Infinity;
-  let doubtedAt: number | undefined;
-  for (; cluster.now < end && cluster.floodedTicks < lastFlood; await cluster.tick()) {
-    if (cluster.mayLackQuorum) doubtedAt ??= cluster.now;
-    if (doubtedAt !== undefined && !mayOutlastDoubt(cluster, doubtedAt)) break;
+  const client = new RetryingClient(cluster, goal);
+  let lastTickWithLeader = -Infinity;
+  let quorumDoubtedAt: number | undefined;
+  for (; cluster.now < deadline && cluster.floodedTicks < maxFloodedTicks; await cluster.tick()) {
+    if (cluster.mayLackQuorum) quorumDoubtedAt ??= cluster.now;
+    if (quorumDoubtedAt !== undefined && !isWithinGracePeriod(cluster, quorumDoubtedAt)) break;
     if (cluster.leader === 0) continue;
     if (goal.isReached()) return true;
-    ledAt = cluster.now;
-    if (client.mustWrite) await client.write();
-    if (client.mustAsk) await client.ask();
+    lastTickWithLeader = cluster.now;
+    if (client.needsExtraWrite) await client.submitExtraWrite();
+    if (client.isAttemptDue) await client.attempt();
   }
-  if (doubtedAt !== undefined) return cluster.abandon();
+  if (quorumDoubtedAt !== undefined) return cluster.abandon();
 
-  const wait =
-    cluster.now < end
+  const timeWaited =
+    cluster.now < deadline
       ? `${livenessTimeouts} ticks full of messages`
       : `${livenessTimeouts} election timeouts`;
-  const hasLeader = cluster.now - ledAt < lastingTimeouts * electionTicks;
-  const isStranded = hello.limits?.includes("two-voters") && hasStrandedVoter(run);
-  if (hasLeader) reportStuck(run, goal, wait);
-  else if (!isStranded) reportStuck(run, election, wait);
+  const hadLeaderRecently = cluster.now - lastTickWithLeader < stableLeaderTimeouts * electionTicks;
+  const isKnownLimitation = hello.limits?.includes("two-voters") && isWaitingForRemovedVoter(run);
+  if (hadLeaderRecently) reportStuck(cluster, goal, timeWaited);
+  else if (!isKnownLimitation) reportStuck(cluster, electionGoal, timeWaited);
   run.recovery!.isExcused = true;
   return false;
 }
 
 /**
- * A cluster also seems to lack its quorum while a follower has yet to hear of a change of members. So its leader gets
- * one election timeout to reach the goal all the same. If it does not, the recovery is not judged.
+ * A cluster can seem to lack a quorum for a moment, while a membership change is still spreading. So a
+ * leader gets one more election timeout to reach the goal before we abandon the check.
  */
-const mayOutlastDoubt = (
+const isWithinGracePeriod = (
   { leader, now, electionTicks }: FaultFreeCluster,
-  doubtedAt: number,
-): boolean => leader !== 0 && now - doubtedAt < electionTicks;
+  quorumDoubtedAt: number,
+): boolean => leader !== 0 && now - quorumDoubtedAt < electionTicks;
 
-class Client {
+class RetryingClient {
   #attempts = 0;
-  #askedAt = -Infinity;
-  #wroteAt: number;
+  #lastAttemptTick = -Infinity;
+  #lastWriteTick: number;
 
   constructor(
     private readonly cluster: FaultFreeCluster,
     private readonly goal: RunGoal,
   ) {
-    this.#wroteAt = cluster.now;
+    this.#lastWriteTick = cluster.now;
   }
 
-  /** A leader without an entry of its term may refuse reads and changes, and commit nothing (§5.4.2, §8). */
-  get mustWrite(): boolean {
+  /**
+   * Some libraries append no empty entry after an election. Until a client writes, their leader may commit
+   * nothing, and may reject reads and membership changes (Raft paper, §5.4.2 and §8).
+   */
+  get needsExtraWrite(): boolean {
+    if (this.goal.submitsWrites || this.goal.forbidsExtraWrites) return false;
     const { run, leader, leaderSince, now, electionTicks } = this.cluster;
     const { log, term } = run.states[leader]!;
-    const mayLackEntry = log === undefined || log.terms.at(-1) !== term;
-    const hasWaited = now - Math.max(this.#wroteAt, leaderSince) >= electionTicks;
-    return mayLackEntry && hasWaited && !this.goal.asksForWrite;
+    const mayLackEntryOfTerm = log === undefined || log.terms.at(-1) !== term;
+    return mayLackEntryOfTerm && now - Math.max(this.#lastWriteTick, leaderSince) >= electionTicks;
   }
 
-  write(): Promise<void> {
-    this.#wroteAt = this.cluster.now;
+  submitExtraWrite(): Promise<void> {
+    this.#lastWriteTick = this.cluster.now;
     return this.cluster.write();
   }
 
-  get mustAsk(): boolean {
-    if (this.goal.ask === undefined) return false;
+  get isAttemptDue(): boolean {
+    if (this.goal.submit === undefined) return false;
     const { leaderSince, now, electionTicks } = this.cluster;
-    // The pause varies, so that the retries do not all meet the same phase of a library's timer.
-    const pause = electionTicks + ((this.#attempts - 1) % 3);
-    return this.#askedAt < leaderSince || now - this.#askedAt >= pause;
+    // With a fixed pause, every retry could hit the same phase of one of the library's timers.
+    const pauseTicks = electionTicks + ((this.#attempts - 1) % 3);
+    return this.#lastAttemptTick < leaderSince || now - this.#lastAttemptTick >= pauseTicks;
   }
 
-  async ask(): Promise<void> {
+  async attempt(): Promise<void> {
     const { cluster, goal } = this;
-    await goal.ask!();
-    // A retry must work too, so what the first attempt sends may be lost.
-    if (this.#attempts === 0 && !goal.asksForWrite && cluster.random.chance(evenChancePercent)) {
-      cluster.mark(`what ${cluster.leader} sends for that is lost, and the client tries again`);
+    await goal.submit!();
+    // To test retries too, sometimes drop the messages of the first attempt. We never do that for a write,
+    // because it could cause an election that would count toward --max-rounds.
+    if (this.#attempts === 0 && !goal.submitsWrites && cluster.random.chance(evenChancePercent)) {
+      cluster.mark(
+        `the messages that ${labelMember(cluster.leader)} sends for this request are lost, so the client will retry`,
+      );
       await cluster.loseMessages(cluster.leader);
     }
     this.#attempts += 1;
-    this.#askedAt = cluster.now;
+    this.#lastAttemptTick = cluster.now;
   }
 }
 
-function reportStuck(run: Run, goal: Omit<RunGoal, "isReached">, wait: string): void {
-  const { down } = run.recovery!.plan;
-  const absence = down.length > 0 ? `, with ${formatMemberIds(down)} down` : "";
-  const running = run.members.filter((id) => !down.includes(id));
-  const [gap] = describeGaps(findGaps(new Map(running.map((id) => [id, run.states[id]!]))));
-  run.fail(
-    goal.property ?? "EventuallyRecovers",
-    `${goal.describeLack()} within ${wait} after the last fault${absence}${gap ? `; ${gap}` : ""}`,
-    goal.name,
-  );
-}
+/** For example, "n2 did not apply a new write within 300 election timeouts after the last fault, with n3 down". */
+function reportStuck(
+  { run, down }: FaultFreeCluster,
+  goal: Omit<RunGoal, "isReached">,
+  timeWaited: string,
+): void {
+  let reason = `${goal.describeFailure()} within ${timeWaited} after the last fault`;
+  if (down.length > 0) reason += `, with ${labelMembers(down)} down`;
 
-export const formatMemberIds = (ids: readonly number[]): string =>
-  `${ids.length === 1 ? "member" : "members"} ${formatList(ids.map(String))}`;
+  const running = run.members.filter((id) => !down.includes(id));
+  const gap = describeFirstGap(findGaps(new Map(running.map((id) => [id, run.states[id]!]))));
+  if (gap !== undefined) reason += `; ${gap}`;
+
+  run.fail(goal.property ?? "EventuallyRecovers", reason, goal.name);
+}

@@ -22,34 +22,28 @@ test.for([
   ['patch=hello {"network":"omit"}', /"hello": .*"network"/],
   ['patch=hello {"version":2}', /"hello": version: expected 1, the only version/],
   ['patch=hello {"ops":["snapshot"]}', /"hello": ops\[0\]: expected one of "read"/],
-  [
-    'patch=tick {"leader":"omit"}',
-    /"tick" at member \d: top level: missing required field "leader"/,
-  ],
+  ['patch=tick {"leader":"omit"}', /"tick" on n\d: top level: missing required field "leader"/],
   [
     'patch=tick {"term":"3"}',
-    /"tick" at member \d: term: expected an integer of less than 2\^53, got "3"/,
+    /"tick" on n\d: term: expected an integer of less than 2\^53, got "3"/,
   ],
   [
     'patch=restart {"sent":[{"to":0,"type":"A","body":0}]}',
-    /"restart" at member 1: sent\[0\]\.to: expected an integer from 1 to 5/,
+    /"restart" on n1: sent\[0\]\.to: expected an integer from 1 to 5/,
   ],
   [
     'patch=restart {"sent":[{"to":4,"type":"A","body":0}]}',
-    /"restart" at member 1: sent: expected a "to" from 1 to 3/,
+    /"restart" on n1: sent: expected a "to" from 1 to 3/,
   ],
-  [
-    'patch=tick {"acked":[77]}',
-    /"tick" at member \d: acked: expected writes that were proposed, got 77/,
-  ],
+  ['patch=tick {"acked":[77]}', /"tick" on n\d: acked: expected writes that were proposed, got 77/],
   [
     "print=tick INFO became leader",
-    /"tick" at member \d: expected one line of JSON, got "INFO became leader"/,
+    /"tick" on n\d: expected one line of JSON, got "INFO became leader"/,
   ],
   ['print=tick {"level":"info"}', /missing required field "sent"\. It wrote "\{\\"level/],
   [
     'print=tick {"sent":[],"applied":[],"leader":false,"log":[1],"first":18446744073709551615}',
-    /"tick" at member \d: first: expected an integer/,
+    /"tick" on n\d: first: expected an integer/,
   ],
   [
     'patch=tick {"first":9007199254740991,"log":[1,1]}',
@@ -182,7 +176,7 @@ slowTest("a failure that never comes back is unknown", async (context) => {
   const marker = join(createTempDirectory(context), "marker");
   const { code, out } = await testToy("--steps 3000", [`once=${marker}`]);
   expect(unwrap(out)).toMatch(
-    /^UNKNOWN NoPanic: member \d panicked: a race\. .*did not happen again in 10 replays/,
+    /^UNKNOWN NoPanic: n\d panicked: a race\. .*did not happen again in 10 replays/,
   );
   expect(code).toBe(3);
 });

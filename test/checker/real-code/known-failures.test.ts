@@ -199,7 +199,7 @@ slowTest("a known panic is counted, and hides no other", async (context) => {
   const both = await searchWithAdapter("--steps 2000 --known", soloCommand("both-bugs"), known);
   expect(both).toMatchObject({
     code: 1,
-    failures: [{ reason: "member 1 panicked: another flaw" }],
+    failures: [{ reason: "n1 panicked: another flaw" }],
   });
   expect(both.known![0]!.runs).toBeGreaterThan(0);
 
@@ -243,7 +243,7 @@ extendedTest(
   async (context) => {
     const known = createTempDirectory(context);
     const old = ["plain", "changesOnApply", "joinerRefusesVotes"];
-    const noLeader = { reason: expect.stringMatching(/^no leader is elected/) as string };
+    const noLeader = { reason: expect.stringMatching(/^no leader was elected/) as string };
     const found = await searchWithAdapter("--first --out", textbookCommand(...old), known);
     expect(found.failures).toMatchObject([noLeader]);
 

@@ -105,8 +105,8 @@ slowTest("two assertions without a text are two failures", async (context) => {
   const asserts = (...names: string[]) => soloCommand("asserts", ...names);
   const found = await searchWithAdapter("--steps 2000 --out", asserts("first", "second"), both);
   expect(found.failures.map(({ reason }) => reason).sort()).toStrictEqual([
-    "member 1 panicked in first (solo.mjs): Error",
-    "member 1 panicked in second (solo.mjs): Error",
+    "n1 panicked in first (solo.mjs): Error",
+    "n1 panicked in second (solo.mjs): Error",
   ]);
 
   await searchWithAdapter("--first --out", asserts("first"), known);

@@ -77,7 +77,7 @@ slowTest(
 slowTest("an adapter that exits after it has reported a panic has one failure", async () => {
   const { failures } = await searchWithAdapter("--steps 150", soloCommand("exits-after-panic"));
   expect(failures).toMatchObject([
-    { reason: "member 1 panicked: boom", steps: 2, replays: { count: 10, reproduced: 10 } },
+    { reason: "n1 panicked: boom", steps: 2, replays: { count: 10, reproduced: 10 } },
   ]);
 });
 

@@ -1,4 +1,7 @@
-/** What a recovery demands, and of which clusters. A scripted cluster at most applies writes, so each other demand on it fails. */
+/**
+ * Tests what the liveness check requires, and of which clusters. A scripted cluster can at most apply writes,
+ * so it fails every other requirement. A run without a violation therefore shows that nothing else was required.
+ */
 
 import { describe, expect, test } from "vitest";
 
@@ -14,7 +17,7 @@ import { runScript, type ScriptLine } from "./script.ts";
 
 type Views = Record<number, Partial<AdapterResponse>>;
 
-/** Returns why the recovery fails after a change of members, with member 1 down. If it does not, that must be counted. */
+/** Returns why the liveness check fails after a membership change, with n1 down. If it does not, it must count as abandoned. */
 async function recoverWithout1(views: Views, ...history: ScriptLine[]) {
   const script: ScriptLine[] = [
     ["add 4 at 1"],
@@ -30,13 +33,19 @@ async function recoverWithout1(views: Views, ...history: ScriptLine[]) {
   return run.violation?.message;
 }
 
-describe("a minority that stays down after a change of members", () => {
+describe("a minority that stays down after a membership change", () => {
   const old = { voters: [1, 2, 3], log: [1] };
   const current = { voters: [1, 2, 3, 4], log: [1, 1] };
 
   test("must not keep the others from an election, even if a voter takes itself for a learner", async () => {
     const views = { 2: current, 3: current, 4: { ...old, learners: [4] } };
-    expect(await recoverWithout1(views)).toMatch(/^no leader is elected .* with member 1 down/);
+    expect(await recoverWithout1(views)).toMatch(/^no leader was elected .* with n1 down/);
+  });
+
+  test("must not do so either if an old voter has missed the change", async () => {
+    const grown = { voters: [1, 2, 3], outgoing: [], log: [1, 1] };
+    const views = { 2: { voters: [1, 2], outgoing: [], log: [1] }, 3: grown };
+    expect(await recoverWithout1(views)).toMatch(/^no leader was elected/);
   });
 
   test("may do so if the only log that can win is that learner's", async () => {
@@ -56,19 +65,20 @@ describe("a minority that stays down after a change of members", () => {
   });
 
   test("may stop a leader whose other half needs it, even if the adapter hides that half", async () => {
-    const judge = (leader: Views[number], ...history: ScriptLine[]) =>
+    const recoverWithLeader = (leader: Views[number], ...history: ScriptLine[]) =>
       recoverWithout1({ 2: { leader: true, voters: [2, 3, 4], ...leader }, 4: {} }, ...history);
-    expect(await judge({ outgoing: [1, 2, 3] })).toMatch(/^no new write is applied/);
-    expect(await judge({ outgoing: [1, 2] })).toBeUndefined();
-    expect(await judge({}, ["tick at 2", { voters: [1, 2, 3] }])).toBeDefined();
-    expect(await judge({}, ["tick at 2", { voters: [1, 2] }])).toBeUndefined();
+    expect(await recoverWithLeader({ outgoing: [1, 2, 3] })).toMatch(/^no new write was applied/);
+    expect(await recoverWithLeader({ outgoing: [1, 2] })).toBeUndefined();
+    expect(await recoverWithLeader({}, ["tick at 2", { voters: [1, 2, 3] }])).toBeDefined();
+    expect(await recoverWithLeader({}, ["tick at 2", { voters: [1, 2] }])).toBeUndefined();
   });
 
   test("has stopped nothing if the cluster serves its clients all the same", async () => {
+    // The leader still counts on n1 and on the removed n4, so it seems to lack a quorum.
     const left = { voters: [1, 2, 3] };
     const script: ScriptLine[] = [
-      ["remove 4 at 2", { ...left, leader: true }],
-      ["tick at 3", { ...left, outgoing: [1, 2, 3, 4] }],
+      ["remove 4 at 2", { ...left, outgoing: [1, 2, 3, 4], leader: true }],
+      ["tick at 3", left],
       ["tick at 4", left],
     ];
     const drive = (run: Run) => recover(run, { seed: 0, down: [1], tasks: [] });
@@ -96,7 +106,7 @@ test.for([
   const { run } = await runScript(script, {}, (run) =>
     recover(run, { seed: 0, down: [], tasks: [] }),
   );
-  expect(run.violation?.message).toMatch(/^what the leader has committed does not reach member 4/);
+  expect(run.violation?.message).toMatch(/^n4 did not catch up with the leader's commit index/);
 });
 
 describe("a cluster that has applied a new write", () => {
@@ -111,7 +121,7 @@ describe("a cluster that has applied a new write", () => {
 
   test("must have forgotten a learner that its leader does not know", async () => {
     const { run } = await recoverWith({ 2: { learners: [4] } });
-    expect(run.violation?.message).toMatch(/^the leader's voters and learners .* by member 2/);
+    expect(run.violation?.message).toMatch(/^n2 did not adopt the leader's voters and learners/);
   });
 
   test("may have a learner that only its leader knows", async () => {
@@ -120,15 +130,28 @@ describe("a cluster that has applied a new write", () => {
   });
 
   test.for([
-    ["a learner", [4], [4]],
-    ["a follower", [], [2, 3]],
-  ] as const)("is asked for a transfer at %s", async ([, learners, expected]) => {
-    const hello = { ops: ["transfer"], forwards: ["transfer"] };
+    ["a learner", [4], [], [4]],
+    ["a follower", [], [], [2, 3]],
+    ["a follower if learners do not forward", [4], ["no-learner-forwarding"], [2, 3]],
+  ] as const)("is asked for a transfer at %s", async ([, learners, limits, expected]) => {
+    const hello = { ops: ["transfer"], forwards: ["transfer"], limits };
     const { run, commands } = await recoverWith({ 1: { learners } }, hello, ["forward"]);
-    expect(run.violation?.message).toMatch(/^no transfer to member [23] succeeds/);
+    expect(run.violation?.message).toMatch(/^no leadership transfer to n[23] succeeded/);
     const asked = new Set(commands.filter(({ op }) => op === "transfer").map((c) => c.member));
     expect([...asked]).toStrictEqual([expect.toBeOneOf([...expected])]);
   });
+});
+
+test("a waiting read must complete before the liveness check writes anything", async () => {
+  const state = { term: 1, voters: [1, 2, 3] };
+  const script: ScriptLine[] = [
+    ["tick at 2", state],
+    ["read 1 at 1", { ...state, leader: true }],
+  ];
+  const drive = (run: Run) => recover(run, { seed: 0, down: [], tasks: [] });
+  const { run, commands } = await runScript(script, { answers: ["read"] }, drive, true);
+  expect(run.violation?.message).toMatch(/^n1 returned no result for a read/);
+  expect(commands.filter(({ op }) => op === "propose")).toStrictEqual([]);
 });
 
 test.for([
@@ -154,19 +177,19 @@ describe('the limit "two-voters"', () => {
     ["add 1 at 2", both],
     ["restart at 2", { leader: false }],
   ];
-  const isExcused = async (script: ScriptLine[], limits: "two-voters"[] = ["two-voters"]) => {
+  const isAllowed = async (script: ScriptLine[], limits: "two-voters"[] = ["two-voters"]) => {
     const drive = (run: Run) => recover(run, { seed: 0, down: [], tasks: [] });
     const { violation } = (await runScript(script, { limits }, drive)).run;
     expect([undefined, "EventuallyRecovers"]).toContain(violation?.property);
     return violation === undefined;
   };
 
-  test("excuses a voter whose partner has removed itself", async () => {
-    expect(await isExcused(leaves)).toBe(true);
-    expect(await isExcused(leaves, [])).toBe(false);
+  test("allows a deadlock of a voter whose partner has removed itself", async () => {
+    expect(await isAllowed(leaves)).toBe(true);
+    expect(await isAllowed(leaves, [])).toBe(false);
   });
 
-  test("excuses one that a joint change has left in the same plight", async () => {
+  test("allows the same deadlock after a joint change", async () => {
     const joint = { voters: [2, 3], outgoing: [1, 2] };
     const script: ScriptLine[] = [
       ["tick at 2", joint],
@@ -174,17 +197,17 @@ describe('the limit "two-voters"', () => {
       ["remove 1 at 1", { ...joint, leader: true }],
       ["tick at 1", { outgoing: [], leader: false }],
     ];
-    expect(await isExcused(script)).toBe(true);
-    expect(await isExcused(script.slice(0, -1))).toBe(false);
+    expect(await isAllowed(script)).toBe(true);
+    expect(await isAllowed(script.slice(0, -1))).toBe(false);
   });
 
-  test("does not excuse one whose partner is joining, for the first time or again", async () => {
-    expect(await isExcused([["tick at 1", { voters: [2] }], ...joins])).toBe(false);
-    expect(await isExcused([...leaves, ...joins])).toBe(false);
+  test("does not allow one of a voter whose partner is joining, for the first time or again", async () => {
+    expect(await isAllowed([["tick at 1", { voters: [2] }], ...joins])).toBe(false);
+    expect(await isAllowed([...leaves, ...joins])).toBe(false);
   });
 });
 
-test("a recovery reports the members that are down to an adapter that lists suspect", async () => {
+test("the liveness check reports the members that are down to an adapter that lists suspect", async () => {
   const listSuspicions = async (ops: "suspect"[]) => {
     const { commands } = await runScript([], { ops }, (run) =>
       recover(run, { seed: 0, down: [3], tasks: [] }),

@@ -1,23 +1,31 @@
-/** Takes a run through answers that a test dictates, so that a check can be tried without a library. */
+/**
+ * Drives a run with responses that the test dictates, so that a check can be tested without a library.
+ * For example, this script has n2 vote for n1 and then forget its vote:
+ *
+ *     runScript([
+ *       ["tick at 2", { term: 2, vote: 1, ...sends }],
+ *       ["restart at 2", { vote: 0 }],
+ *     ]);
+ */
 
 import type { ClusterSlot } from "#checker/real-code/protocol/pool.ts";
 import type { AdapterResponse, Command, Hello } from "#checker/real-code/protocol/schema.ts";
 import { Run } from "#checker/real-code/run/run.ts";
 import type { StepOp } from "#checker/real-code/run/schedule.ts";
 
-/** A command such as "propose 7 at 1", and what it changes in that member's answer. "deliver" takes the last message. */
+/** A command such as "propose 7 at 1", and the fields that change in that member's response. "deliver" delivers the last message. */
 export type ScriptLine = readonly [command: string, changes?: Partial<AdapterResponse>];
 
 /** Any message, which makes a member's term and vote known to others. */
 export const sends = { sent: [{ to: 1, type: "Message", body: 0 }] };
 
-const noEvents = { sent: [], acked: [], refused: [], unknown: [], reads: [] };
+const noEvents = { sent: [], acked: [], refused: [], unknown: [], reads: [], errors: [] };
 
 /**
- * Members 1 to 3 are voters. There is a spare if a command goes to member 4.
+ * Members 1 to 3 are voters. There is a standby member if a command goes to member 4.
  *
  * @param drive - Takes further steps, which change nothing.
- * @param appliesWrites - If set, each member's next answer has applied all writes.
+ * @param appliesWrites - If set, every response lists all proposed writes as applied.
  */
 export async function runScript(
   script: readonly ScriptLine[],
@@ -26,20 +34,29 @@ export async function runScript(
   appliesWrites = false,
 ) {
   const commands: Command[] = [];
-  const answers: Partial<AdapterResponse>[] = [];
+  const responses: Partial<AdapterResponse>[] = [];
   let changes: Partial<AdapterResponse> | undefined;
-  const answer = (command: Command): string => {
+  const respond = (command: Command): string => {
     const { op, member } = command;
     commands.push(command);
     if (op === "reset") return "{}";
-    answers[member] = { applied: [], leader: false, ...answers[member], ...noEvents, ...changes };
+    responses[member] = {
+      applied: [],
+      leader: false,
+      ...responses[member],
+      ...noEvents,
+      ...changes,
+    };
     const applied = commands.filter(({ op }) => op === "propose").map(({ arg }) => arg);
-    return JSON.stringify({ ...answers[member], ...(appliesWrites && { applied }) });
+    return JSON.stringify({ ...responses[member], ...(appliesWrites && { applied }) });
   };
-  const lane = { ask: (batch: readonly Command[]) => Promise.resolve(batch.map(answer)) };
+  const slot = {
+    ask: (batch: readonly Command[]) => Promise.resolve(batch.map(respond)),
+    hideArguments: (text: string) => text,
+  };
 
   const run = new Run(
-    lane as unknown as ClusterSlot,
+    slot as unknown as ClusterSlot,
     { members: script.some(([command]) => command.includes("at 4")) ? 4 : 3, voters: 3, seed: 0 },
     {
       hello: { electionTicks: 2, network: "any", ops: [], ...hello },

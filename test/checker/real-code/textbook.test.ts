@@ -1,4 +1,4 @@
-/** No correct design of Raft fails, and no excuse hides a wrong one. textbook/switches.mjs explains the switches. */
+/** Tests that no correct design of Raft fails, and that no exemption hides a bug. textbook/switches.mjs explains the switches. */
 
 import { expect, test } from "vitest";
 
@@ -18,11 +18,17 @@ for (const [defineTest, switches] of [
   [slowTest, "forwards"],
   // A minority must not stay down if a joint configuration may need it.
   [extendedTest, "joint hide=outgoing"],
-  // A recovery must not switch off a member that is joining.
+  // The liveness check must not shut down a member that is joining.
   [slowTest, "plain catchesUp batches"],
   [slowTest, "plain joinsAsLearner hide=learners"],
   // Nor may it wait for a leader to which it gives no write.
   [slowTest, "plain noEmptyEntry batches appliesLate"],
+  [slowTest, "plain catchesUp listsJoiner emptyLogAtZero"],
+  [slowTest, "plain commitsInMemory sendsEarly undoesFailedVote separateFiles"],
+  [slowTest, "keepsThree sizes=3,4,5"],
+  [slowTest, "retries network=once"],
+  [slowTest, "forwards learnersRefuse fixedRoles"],
+  [extendedTest, "fixedTimeouts"],
 ] as const) {
   defineTest(`every correct design passes with ${switches}`, async (context) => {
     const steps = selectBySuite({ fast: 5000, slow: 15_000, extended: 300_000 });
@@ -43,6 +49,11 @@ for (const [switches, property] of [
   ["readsUnapplied acksAtCommit appliesLate", "LinearizableReads"],
   ["forgetsReaders", "ClientsGetAnswers"],
   ["refusesShorterLog", "EventuallyRecovers"],
+  ["proposesAgain network=once", "OnlyProposedValues"],
+  ["votesOnlyForKnown", "EventuallyRecovers"],
+  ["commitNeedsAll sizes=1", "EventuallyRecovers"],
+  ["winsWithHalf", "ElectionSafety"],
+  ["readsWaitForWrite", "ClientsGetAnswers"],
 ] as const) {
   extendedTest(`${switches} violates ${property}`, async (context) => {
     const { failures } = await search(
@@ -53,12 +64,10 @@ for (const [switches, property] of [
   });
 }
 
-slowTest("timeouts that collide in a tick do not count toward --max-rounds", async (context) => {
-  const options = `--steps 20000 --members 3 --max-rounds 3 --seed ${getTestSeed(context)}`;
-  const report = await search(options, "plain preVote closeTimeouts");
-  expect(report).toMatchObject({ answer: "pass", failures: [] });
-  // Only split votes make a recovery take this long.
-  expect(report.recoveries.ticks).toBeGreaterThan(2 * 8);
+slowTest("split votes count toward --max-rounds", async (context) => {
+  const options = `--first --steps 20000 --members 3 --max-rounds 10 --seed ${getTestSeed(context)}`;
+  const { failures } = await search(options, "plain preVote fixedTimeouts");
+  expect(failures).toMatchObject([{ property: "ElectionRounds", verdict: "violated" }]);
 });
 
 extendedTest("a stale member's campaigns still exceed --max-rounds", async (context) => {

@@ -105,7 +105,8 @@ Hello = TypedDict(
         # also report `clusters`, quorate sends commands without waiting for earlier responses, so a
         # cluster may receive some after a panic.
         "deterministic": NotRequired[bool],
-        # The numbers of voters to try. Default: 1 to 5.
+        # The numbers of voters that a cluster may start with. The default is 1 to 5. Your library
+        # may refuse to shrink below the smallest.
         "sizes": NotRequired[list[int]],
         # Limitations of your design that are not bugs. `two-voters`: the cluster may stay without a
         # leader if a voter has removed itself, and another voter has not learned of that and still
@@ -141,9 +142,9 @@ State = TypedDict(
         "log": NotRequired[list[int]],
         # The index of the first entry in `log`. Default: 1.
         "first": NotRequired[int],
-        # The highest index that the member considers committed. While the member is stalled, an
-        # index that has only moved in memory promises nothing. It counts once the member applies or
-        # acknowledges a write, serves a read, or is no longer stalled.
+        # The highest index that the member considers committed. An index that has only moved in
+        # memory is not a promise: while a leader is stalled, its commit index counts only as far as
+        # it has applied or acknowledged writes.
         "commit": NotRequired[int],
         # The voters in this member's configuration. In a joint configuration, these are the new
         # voters. Required if you support membership changes.
@@ -216,8 +217,8 @@ Output = TypedDict(
         # While the member is stalled, the pending jobs that may complete next, oldest first. Omit a
         # job that must wait for another.
         "jobs": NotRequired[list[ListedJob]],
-        # A tag for each known bug that made the member act wrongly during this command. A known
-        # failure whose run has a tag suppresses only runs with that tag.
+        # A tag for each known bug that made the member act wrongly during this command. It may
+        # accompany `panic`. A known failure whose run has a tag suppresses only runs with that tag.
         "triggered": NotRequired[list[str]],
         # The errors that the library or its runtime logged during this command and survived, each
         # with its stack if it has one. They are not failures. quorate counts them, and shows the

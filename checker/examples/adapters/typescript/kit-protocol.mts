@@ -101,7 +101,10 @@ export interface Hello {
    * may receive some after a panic.
    */
   deterministic?: boolean | undefined;
-  /** The numbers of voters to try. Default: 1 to 5. */
+  /**
+   * The numbers of voters that a cluster may start with. The default is 1 to 5. Your library may
+   * refuse to shrink below the smallest.
+   */
   sizes?: number[] | undefined;
   /**
    * Limitations of your design that are not bugs. `two-voters`: the cluster may stay without a
@@ -143,9 +146,9 @@ export interface State {
   /** The index of the first entry in `log`. Default: 1. */
   first?: number | undefined;
   /**
-   * The highest index that the member considers committed. While the member is stalled, an index
-   * that has only moved in memory promises nothing. It counts once the member applies or
-   * acknowledges a write, serves a read, or is no longer stalled.
+   * The highest index that the member considers committed. An index that has only moved in memory
+   * is not a promise: while a leader is stalled, its commit index counts only as far as it has
+   * applied or acknowledged writes.
    */
   commit?: number | undefined;
   /**
@@ -229,8 +232,8 @@ export interface Output {
    */
   jobs?: ListedJob[] | undefined;
   /**
-   * A tag for each known bug that made the member act wrongly during this command. A known failure
-   * whose run has a tag suppresses only runs with that tag.
+   * A tag for each known bug that made the member act wrongly during this command. It may accompany
+   * `panic`. A known failure whose run has a tag suppresses only runs with that tag.
    */
   triggered?: string[] | undefined;
   /**

@@ -1,17 +1,19 @@
-// The adapter of the textbook Raft, which uses every word of the protocol. Its arguments are switches:
+// The adapter of the textbook Raft, which uses most features of the protocol. Its arguments are switches:
 //
-//     quorate test -- node adapter.mjs                        each cluster draws a correct design
+//     quorate test -- node adapter.mjs                        each cluster chooses a correct design at random
 //     quorate test -- node adapter.mjs plain batches votesTwice
 
 import { createInterface } from "node:readline";
 
+import { Disk } from "./disk.mjs";
 import { createConfig, emptyMachine, Log } from "./log.mjs";
 import { maxTimeout } from "./raft.mjs";
 import { Server } from "./server.mjs";
 import { drawSwitches, parseSwitches } from "./switches.mjs";
 
-const { network, hide, fixed } = parseSwitches(process.argv.slice(2));
+const { network, hide, sizes, fixed } = parseSwitches(process.argv.slice(2));
 const hiddenFields = hide.split(",");
+const startOps = ["restart", "crash", "tornRestart", "join"];
 
 const hello = {
   name: "textbook Raft",
@@ -20,49 +22,66 @@ const hello = {
   ops: [
     ...["read", "compact", "transfer"],
     ...["add", "addLearner", "demote", "remove", "rejoin"],
-    ...["stall", "finish", "fail"],
+    ...["stall", "finish", "fail", "crash", "tornRestart"],
+    ...(fixed.fixedRoles ? ["join"] : []),
   ],
+  sizes: sizes === "" ? undefined : sizes.split(",").map(Number),
+  retries: fixed.retries,
   answers: ["propose", "read"],
   forwards: fixed.forwards ? ["propose"] : [],
   clusters: true,
   deterministic: true,
-  // If voters change on applying, the one that has left may have the only log that can win.
-  limits: fixed.changesOnApply === false ? [] : ["two-voters"],
+  limits: [
+    // If voters change on applying, the one that has left may have the only log that can win.
+    ...(fixed.changesOnApply === false ? [] : ["two-voters"]),
+    ...(fixed.learnersRefuse ? ["no-learner-forwarding"] : []),
+  ],
 };
 
 class Cluster {
   servers = [];
   messages = [];
+  /** With fixedRoles, the role in which each standby member was started. */
+  roles = [];
 
   constructor(voterCount, seed) {
     this.switches = drawSwitches(seed, fixed);
     this.voters = Array.from({ length: voterCount }, (_, i) => i + 1);
   }
 
-  /** The first voters begin with a snapshot that names them. A spare has nothing. */
+  /** The first voters begin with a snapshot that names them. A standby member has nothing. */
   createDisk(id) {
     const first = { ...emptyMachine, index: 1, term: 1, config: createConfig(this.voters) };
     const snapshot = this.voters.includes(id) ? first : emptyMachine;
-    return { state: { term: snapshot.term, vote: 0, log: new Log(snapshot), commit: 0 } };
+    const state = { term: snapshot.term, vote: 0, log: new Log(snapshot), commit: 0 };
+    return new Disk(state, this.switches);
   }
 
   respond(command) {
-    const { op, member, seed } = command;
-    const old = this.servers[member];
-    if (op === "restart" && !(old && this.switches.keepsMemory))
-      this.servers[member] = new Server(
-        member,
-        this.switches,
-        old?.disk ?? this.createDisk(member),
-        seed,
-      );
+    const { op, member, seed, arg } = command;
+    if (op === "join") this.roles[member] = arg === 0 ? "voter" : "learner";
+    if (op === "addLearner" && this.roles[arg] === "voter")
+      throw new Error(`member ${arg} was started as a voter`);
+    const awaitsJoin = fixed.fixedRoles && !this.voters.includes(member) && !this.roles[member];
+    if (awaitsJoin) return describeUnstarted(command);
 
+    if (startOps.includes(op)) this.start(command);
     const server = this.servers[member];
     server.raft.seed = seed;
     if (!server.isStopped) this.perform(server, command);
-    else if (op === "propose" || op === "read") server.events.unknown.push(command.arg);
+    else if (op === "propose" || op === "read") server.events.unknown.push(arg);
     server.work({ isTick: op === "tick" });
     return this.describe(server);
+  }
+
+  start({ op, member, seed, arg }) {
+    const old = this.servers[member];
+    if (old && this.switches.keepsMemory) return;
+
+    const disk = old?.disk ?? this.createDisk(member);
+    if (op !== "crash") disk.losePower(op === "tornRestart" ? arg : 0);
+    this.servers[member] = new Server(member, this.switches, disk, seed);
+    if (old && this.switches.campaignsAtStart) this.servers[member].raft.campaign({});
   }
 
   perform(server, { op, arg, body }) {
@@ -75,7 +94,10 @@ class Cluster {
       case "demote":
       case "remove":
         return server.raft[op](arg);
+      case "join":
       case "restart":
+      case "crash":
+      case "tornRestart":
       case "stall":
       case "sync":
         server.isStalled = op === "stall";
@@ -89,9 +111,9 @@ class Cluster {
   }
 
   describe(server) {
-    const { raft, disk, isStopped } = server;
+    const { raft, isStopped } = server;
     const { sent, ...clientEvents } = server.takeEvents();
-    const answer = {
+    const response = {
       sent: sent.map((message) => ({
         to: message.to,
         type: message.isPreVote ? `Pre${message.type}` : message.type,
@@ -110,17 +132,32 @@ class Cluster {
         .listNextJobs()
         .map(({ id, kind, note }) => ({ id, kind, note, canFail: kind !== "apply" })),
       stopped: isStopped,
-      ...(server.pendingWrite || isStopped
-        ? { note: `on disk: term ${disk.state.term}, up to ${disk.state.log.lastIndex}` }
-        : describeLog(raft)),
+      ...describeStorage(server),
     };
-    for (const name of hiddenFields) answer[name] = undefined;
-    return answer;
+    if (this.switches.listsJoiner && response.leader && raft.joiner !== 0)
+      response.learners = [...new Set([...raft.config.learners, raft.joiner])];
+    for (const name of hiddenFields) response[name] = undefined;
+    return response;
   }
 }
 
-function describeLog({ log: { snapshot, entries }, commit }) {
+const describeUnstarted = ({ op, arg }) => ({
+  sent: [],
+  applied: [],
+  leader: false,
+  unknown: op === "propose" || op === "read" ? [arg] : [],
+});
+
+/** While a write is pending, most designs do not show their log. */
+function describeStorage({ raft, disk, switches, pendingWrite, isStopped }) {
+  if (!pendingWrite && !isStopped) return describeLog(raft, raft.commit);
+  if (switches.commitsInMemory && raft.isLeader) return describeLog(raft, raft.commitInMemory);
+  return { note: `on disk: term ${disk.synced.term}, up to ${disk.synced.log.lastIndex}` };
+}
+
+function describeLog({ log: { snapshot, entries, lastIndex }, switches }, commit) {
   const terms = entries.map(({ term }) => term);
+  if (lastIndex === 0 && switches.emptyLogAtZero) return { first: 0, log: [], commit };
   if (snapshot.index === 0) return { log: terms, commit };
   return { first: snapshot.index, log: [snapshot.term, ...terms], commit };
 }
@@ -142,14 +179,14 @@ function respond(command) {
   }
 }
 
-// Commands arrive in batches, and one write for all of their answers is faster.
-let answers = "";
+// Commands arrive in batches, and one write for all of their responses is faster.
+let responses = "";
 createInterface({ input: process.stdin }).on("line", (line) => {
-  if (answers === "") process.nextTick(flush);
-  answers += `${JSON.stringify(respond(JSON.parse(line)))}\n`;
+  if (responses === "") process.nextTick(flush);
+  responses += `${JSON.stringify(respond(JSON.parse(line)))}\n`;
 });
 
 function flush() {
-  process.stdout.write(answers);
-  answers = "";
+  process.stdout.write(responses);
+  responses = "";
 }

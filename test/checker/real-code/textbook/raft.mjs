@@ -22,7 +22,7 @@ export class Raft {
     this.resetTimer();
   }
 
-  /** The index up to which the changes of members are in force. */
+  /** The index up to which membership changes are in force. */
   get configIndex() {
     return this.switches.changesOnApply ? this.machine.index : this.log.lastIndex;
   }
@@ -41,13 +41,20 @@ export class Raft {
     return this.log.termAt(this.commit) === this.term;
   }
 
+  /** The commit index that a leader would have if its own pending writes counted. */
+  get commitInMemory() {
+    return this.findCommitIndex((id) => (id === this.id ? Infinity : this.progress[id].match));
+  }
+
   send(to, type, fields) {
     this.outbox.push({ from: this.id, to, type, term: this.term, ...fields });
   }
 
   resetTimer() {
     this.elapsed = 0;
-    const shortest = this.switches.closeTimeouts ? maxTimeout - 1 : minTimeout;
+    let shortest = minTimeout;
+    if (this.switches.closeTimeouts) shortest = maxTimeout - 1;
+    if (this.switches.fixedTimeouts) shortest = maxTimeout;
     this.timeout = shortest + (this.seed % (maxTimeout - shortest + 1));
   }
 
@@ -59,7 +66,11 @@ export class Raft {
 
   receive(message) {
     if (message.type === "Forward") return void this.append({ write: message.write });
-    if (message.type === "Vote" && this.isLoyal && !message.isTransfer) return;
+    if (message.type === "Vote" && this.hasLiveLeader && !message.isTransfer) return;
+    if (message.type === "Vote" && this.switches.votesOnlyForKnown) {
+      const voters = listVoters(this.config);
+      if (voters.includes(this.id) && !voters.includes(message.from)) return;
+    }
 
     // A pre-vote, and the grant of one, carry a term that has not begun.
     if (message.term > this.term && !message.isPreVote) this.follow(message.term, 0);
@@ -79,7 +90,7 @@ export class Raft {
 
   // Elections
 
-  get isLoyal() {
+  get hasLiveLeader() {
     if (!this.switches.checkQuorum) return false;
     const lease = this.switches.longLeases ? this.timeout - 1 : minTimeout;
     return this.isLeader || (this.leader !== 0 && this.elapsed < lease);
@@ -143,6 +154,8 @@ export class Raft {
   get hasWon() {
     const { config, grants } = this;
     if (!grants.includes(this.id)) return false;
+    if (this.switches.winsWithHalf)
+      return 2 * config.voters.filter((id) => grants.includes(id)).length >= config.voters.length;
     if (!this.switches.countsVotes || config.outgoing.length > 0)
       return isQuorum(config, (id) => grants.includes(id));
     return 2 * grants.filter((id) => config.voters.includes(id)).length > config.voters.length;
@@ -155,18 +168,24 @@ export class Raft {
       leader: this.id,
       elapsed: 0,
       round: 0,
+      heartbeatRound: 0,
       joiner: 0,
-      heir: 0,
+      transferee: 0,
     });
     this.progress = Array.from({ length: 6 }, progress);
+    if (this.switches.retries || this.switches.proposesAgain)
+      for (const { write } of this.log.listAfter(this.commit).slice(-1))
+        if (write !== undefined) this.append({ write });
     if (this.switches.noEmptyEntry) this.broadcast();
     else this.append({});
   }
 
-  transfer(heir) {
-    if (!this.isLeader || heir === this.id || !this.config.voters.includes(heir)) return;
-    this.heir = heir;
-    this.sendAppend(heir);
+  transfer(transferee) {
+    if (!this.isLeader || transferee === this.id || !this.config.voters.includes(transferee))
+      return;
+    this.transferee = transferee;
+    if (this.switches.transferBlocksWrites) this.elapsed = 0;
+    this.sendAppend(transferee);
   }
 
   onTimeoutNow() {
@@ -176,19 +195,21 @@ export class Raft {
   // Replication
 
   tickAsLeader() {
-    this.changeMembersIfDue();
+    this.advanceMembershipChange();
     this.broadcast();
     if (this.elapsed < maxTimeout) return;
 
     const hasQuorum = isQuorum(this.config, (id) => id === this.id || this.progress[id].isActive);
     for (const progress of this.progress) progress.isActive = false;
-    Object.assign(this, { elapsed: 0, heir: 0 });
+    Object.assign(this, { elapsed: 0, transferee: 0 });
     if (this.switches.checkQuorum && !hasQuorum) this.follow(this.term, 0);
   }
 
   /** Returns whether it has taken the entry. */
   append(entry) {
     if (!this.isLeader) return false;
+    if (this.switches.transferBlocksWrites && this.transferee !== 0) return false;
+    this.heartbeatRound = this.round;
     this.log = this.log.appendAfter(this.log.lastIndex, [{ ...entry, term: this.term }]);
     this.send(this.id, "Stored", { index: this.log.lastIndex, round: 0 });
     if (!this.switches.batches) this.broadcast();
@@ -201,7 +222,8 @@ export class Raft {
   }
 
   sendAppend(to) {
-    const { log, commit, round } = this;
+    const { log, commit } = this;
+    const round = this.switches.readsWaitForWrite ? this.heartbeatRound : this.round;
     const index = this.progress[to].next - 1;
     if (index < log.snapshot.index)
       return this.send(to, "Snapshot", { snapshot: log.snapshot, round });
@@ -260,23 +282,35 @@ export class Raft {
 
     if (from === this.id) return;
     if (hasAdvanced && index < this.log.lastIndex) this.sendAppend(from);
-    if (from === this.heir && index === this.log.lastIndex) {
-      this.heir = 0;
+    if (from === this.transferee && index === this.log.lastIndex) {
+      this.transferee = 0;
       this.send(from, "TimeoutNow");
     }
   }
 
-  /** Only an entry of its own term is committed by counting (§3.6.2). */
   advanceCommit() {
-    const { log, config, progress } = this;
-    for (let i = log.lastIndex; i > this.commit && log.termAt(i) === this.term; i -= 1)
-      if (isQuorum(config, (id) => progress[id].match >= i)) this.commit = i;
+    this.commit = this.findCommitIndex((id) => this.progress[id].match);
   }
 
-  /** Begins a round of heartbeats. A majority that answers it shows that this is still the leader (§6.4). */
+  /** A leader counts replicas only for the entries of its own term (§3.6.2). */
+  findCommitIndex(matchIndexOf) {
+    const { log, config } = this;
+    for (let i = log.lastIndex; i > this.commit && log.termAt(i) === this.term; i -= 1) {
+      const hasEntry = (id) => matchIndexOf(id) >= i;
+      const isCommitted = this.switches.commitNeedsAll
+        ? config.voters.every(hasEntry)
+        : isQuorum(config, hasEntry);
+      if (isCommitted) return i;
+    }
+    return this.commit;
+  }
+
+  /** Begins a round of heartbeats. A majority that replies to it shows that this is still the leader (§6.4). */
   beginRound() {
-    this.round += 1;
+    const { heartbeatRound } = this;
+    this.heartbeatRound = this.round += 1;
     if (!this.switches.batches) this.broadcast();
+    this.heartbeatRound = heartbeatRound;
     return this.round;
   }
 
@@ -284,7 +318,7 @@ export class Raft {
     return isQuorum(this.config, (id) => id === this.id || this.progress[id].round >= round);
   }
 
-  // Changes of members
+  // Membership changes
 
   /** One change at a time, and none before an entry of this term is committed. */
   get isConfigSettled() {
@@ -294,6 +328,10 @@ export class Raft {
 
   get mayChange() {
     return this.isConfigSettled && this.config.outgoing.length === 0;
+  }
+
+  get mayShrink() {
+    return this.config.voters.length > (this.switches.keepsThree ? 3 : 1);
   }
 
   add(id) {
@@ -316,13 +354,12 @@ export class Raft {
     if (!this.mayChange) return;
     if (config.learners.includes(id))
       this.append({ config: { ...config, learners: without(config.learners) } });
-    else if (config.voters.includes(id) && config.voters.length > 1)
-      this.setVoters(without(config.voters));
+    else if (config.voters.includes(id) && this.mayShrink) this.setVoters(without(config.voters));
   }
 
   demote(id) {
     const { voters } = this.config;
-    if (!this.mayChange || !voters.includes(id) || voters.length === 1) return;
+    if (!this.mayChange || !voters.includes(id) || !this.mayShrink) return;
     this.setVoters(
       voters.filter((other) => other !== id),
       [id],
@@ -336,7 +373,7 @@ export class Raft {
   }
 
   /** Leaves a joint configuration, steps down once it is removed, or promotes a member that has caught up. */
-  changeMembersIfDue() {
+  advanceMembershipChange() {
     const { config } = this;
     this.advanceCommit();
     if (!this.isConfigSettled) return;

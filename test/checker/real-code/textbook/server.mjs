@@ -1,4 +1,8 @@
-// One start of a member: its Raft, the jobs of its disk and of its state machine, and its clients.
+// One process of a member of the textbook Raft, from its start to its next restart. It connects Raft (raft.mjs) to
+// the disk, the state machine and the clients.
+//
+// Each write and each batch of applied entries is a job. Jobs normally complete within the command that starts
+// them. While the member is stalled, they stay pending, and so do the messages that must wait for them.
 
 import { applyEntry } from "./log.mjs";
 import { maxTimeout, Raft } from "./raft.mjs";
@@ -13,15 +17,22 @@ export class Server {
   reads = [];
   /** The messages that leave with the next tick. */
   postponed = [];
-  /** What it has to report with its next answer. */
+  /** What the next response must report. */
   events = createEvents();
 
-  /** @param disk - Has the `state` of Raft and a `machine`, and outlives the server. */
   constructor(id, switches, disk, seed) {
-    const { snapshot } = disk.state.log;
+    const state = disk.read();
+    const { snapshot } = state.log;
     const machine = disk.machine?.index > snapshot.index ? disk.machine : snapshot;
-    Object.assign(this, { switches, disk, lastSaved: disk.state });
-    this.raft = new Raft(id, switches, disk.state, machine, seed);
+    // What we read after a process crash may be only in the page cache. If it differs from `lastSaved`, the
+    // first `save` syncs it before any message leaves.
+    const lastSaved = switches.trustsPageCache ? state : disk.synced;
+    Object.assign(this, { switches, disk, lastSaved });
+    this.raft = new Raft(id, switches, state, machine, seed);
+
+    // A power loss may have kept new entries, but not the write of their term.
+    const { raft } = this;
+    if (raft.log.lastTerm > raft.term) raft.follow(raft.log.lastTerm, 0);
   }
 
   takeEvents() {
@@ -39,7 +50,7 @@ export class Server {
         continue;
       }
       if (isTick || !this.switches.appliesLate) this.beginToApply();
-      this.answerClients();
+      this.respondToClients();
       if (this.isStalled || this.jobs.length === 0) return;
       this.finish(this.jobs[0].id);
     }
@@ -75,16 +86,38 @@ export class Server {
     } else if (this.switches.stopsOnError) {
       Object.assign(this, { isStopped: true, jobs: [] });
       for (const { id } of [...this.writes, ...this.reads]) this.events.unknown.push(id);
+    } else if (this.switches.undoesFailedVote && this.isOnlyVotePending) {
+      this.undoPendingVote(job);
     } else {
-      // The write is tried again.
+      this.events.errors.push(`IOError: cannot write ${job.note}, will retry`);
       this.jobCount += 1;
       job.id = this.jobCount;
     }
   }
 
-  /** Voters that change on applying must not fall back in a restart, and no stored machine may be ahead of its log. */
+  get isOnlyVotePending() {
+    const { unsynced, synced } = this.disk;
+    const [state] = unsynced;
+    return unsynced.length === 1 && state.log === synced.log && state.commit === synced.commit;
+  }
+
+  /** This is safe because the messages that depend on the new term or vote are dropped with their job. */
+  undoPendingVote(job) {
+    const { raft, disk } = this;
+    this.jobs = this.jobs.filter((other) => other !== job);
+    disk.unsynced = [];
+    this.lastSaved = disk.synced;
+    raft.follow(disk.synced.term, 0);
+    raft.vote = disk.synced.vote;
+  }
+
+  /**
+   * If voters change on applying, a restart must not undo a change. And a state machine on disk must never be
+   * ahead of the stored log. Both need the commit index on disk.
+   */
   get savesCommit() {
-    return this.switches.changesOnApply || this.switches.durableMachine;
+    const { changesOnApply, durableMachine, commitInOwnFile } = this.switches;
+    return changesOnApply || durableMachine || commitInOwnFile;
   }
 
   save() {
@@ -95,7 +128,8 @@ export class Server {
     const state = { term, vote, log, commit: this.savesCommit ? this.raft.commit : 0 };
     if (Object.keys(state).every((name) => state[name] === this.lastSaved[name])) return;
     this.lastSaved = state;
-    this.addJob("write", `term ${term}, up to ${log.lastIndex}`, () => (this.disk.state = state));
+    this.disk.write(state);
+    this.addJob("write", `term ${term}, up to ${log.lastIndex}`, () => this.disk.sync(state));
   }
 
   /** A message waits for all writes before it. */
@@ -117,14 +151,14 @@ export class Server {
 
   beginToApply() {
     const { raft, disk } = this;
-    const index = this.savesCommit ? disk.state.commit : raft.commit;
+    const index = this.savesCommit ? disk.synced.commit : raft.commit;
     if (index <= raft.machine.index || this.jobs.some(({ kind }) => kind === "apply")) return;
     this.addJob("apply", `up to ${index}`, () => this.apply(index));
   }
 
   apply(index) {
     const { raft, switches } = this;
-    const log = this.savesCommit ? this.disk.state.log : raft.log;
+    const log = this.savesCommit ? this.disk.synced.log : raft.log;
     if (log.snapshot.index > raft.machine.index) raft.machine = log.snapshot;
     while (raft.machine.index < index) {
       const entry = log.entryAt(raft.machine.index + 1);
@@ -154,11 +188,17 @@ export class Server {
     this.raft.tick();
   }
 
+  get mayForward() {
+    const { raft, switches } = this;
+    const refuses = switches.learnersRefuse && !raft.config.voters.includes(raft.id);
+    return switches.forwards && raft.leader !== 0 && !refuses;
+  }
+
   propose(id) {
     const { raft } = this;
     if (raft.append({ write: id })) {
       this.writes.push({ id, term: raft.term, index: raft.log.lastIndex });
-    } else if (this.switches.forwards && raft.leader !== 0) {
+    } else if (this.mayForward) {
       raft.send(raft.leader, "Forward", { write: id });
       this.writes.push({ id, ticksLeft: maxTimeout });
     } else {
@@ -172,7 +212,7 @@ export class Server {
     else this.reads.push({ id, term: raft.term, index: raft.commit, round: raft.beginRound() });
   }
 
-  answerClients() {
+  respondToClients() {
     const { events, raft } = this;
     const isWaiting = ({ id }, outcome) => {
       if (outcome === "reads") events.reads.push([id, raft.machine.writes.length]);
@@ -183,7 +223,7 @@ export class Server {
     this.reads = this.reads.filter((read) => isWaiting(read, this.decideRead(read)));
   }
 
-  /** Returns the field of the answer that reports the outcome, or undefined if there is none yet. */
+  /** Returns the field of the response that reports the outcome, or undefined if there is none yet. */
   decideWrite({ id, term, index, ticksLeft }) {
     const { raft, switches } = this;
     if (raft.machine.writes.includes(id)) return "acked";
@@ -205,4 +245,11 @@ export class Server {
   }
 }
 
-const createEvents = () => ({ sent: [], acked: [], refused: [], unknown: [], reads: [] });
+const createEvents = () => ({
+  sent: [],
+  acked: [],
+  refused: [],
+  unknown: [],
+  reads: [],
+  errors: [],
+});

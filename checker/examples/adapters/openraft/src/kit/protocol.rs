@@ -152,7 +152,8 @@ pub struct Hello {
     /// cluster may receive some after a panic.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub deterministic: Option<bool>,
-    /// The numbers of voters to try. Default: 1 to 5.
+    /// The numbers of voters that a cluster may start with. The default is 1 to 5. Your library may
+    /// refuse to shrink below the smallest.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub sizes: Option<Vec<u64>>,
     /// Limitations of your design that are not bugs. `two-voters`: the cluster may stay without a
@@ -195,9 +196,9 @@ pub struct State {
     /// The index of the first entry in `log`. Default: 1.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub first: Option<u64>,
-    /// The highest index that the member considers committed. While the member is stalled, an index
-    /// that has only moved in memory promises nothing. It counts once the member applies or
-    /// acknowledges a write, serves a read, or is no longer stalled.
+    /// The highest index that the member considers committed. An index that has only moved in
+    /// memory is not a promise: while a leader is stalled, its commit index counts only as far as
+    /// it has applied or acknowledged writes.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub commit: Option<u64>,
     /// The voters in this member's configuration. In a joint configuration, these are the new
@@ -282,8 +283,8 @@ pub struct Output {
     /// job that must wait for another.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub jobs: Option<Vec<ListedJob>>,
-    /// A tag for each known bug that made the member act wrongly during this command. A known
-    /// failure whose run has a tag suppresses only runs with that tag.
+    /// A tag for each known bug that made the member act wrongly during this command. It may
+    /// accompany `panic`. A known failure whose run has a tag suppresses only runs with that tag.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub triggered: Option<Vec<String>>,
     /// The errors that the library or its runtime logged during this command and survived, each

@@ -137,7 +137,10 @@ public interface Protocol {
      */
     public Boolean deterministic;
 
-    /** The numbers of voters to try. Default: 1 to 5. */
+    /**
+     * The numbers of voters that a cluster may start with. The default is 1 to 5. Your library may
+     * refuse to shrink below the smallest.
+     */
     public List<? extends Number> sizes;
 
     /**
@@ -188,9 +191,9 @@ public interface Protocol {
     public Number first;
 
     /**
-     * The highest index that the member considers committed. While the member is stalled, an index
-     * that has only moved in memory promises nothing. It counts once the member applies or
-     * acknowledges a write, serves a read, or is no longer stalled.
+     * The highest index that the member considers committed. An index that has only moved in memory
+     * is not a promise: while a leader is stalled, its commit index counts only as far as it has
+     * applied or acknowledged writes.
      */
     public Number commit;
 
@@ -292,8 +295,8 @@ public interface Protocol {
     public List<? extends ListedJob> jobs;
 
     /**
-     * A tag for each known bug that made the member act wrongly during this command. A known
-     * failure whose run has a tag suppresses only runs with that tag.
+     * A tag for each known bug that made the member act wrongly during this command. It may
+     * accompany `panic`. A known failure whose run has a tag suppresses only runs with that tag.
      */
     public List<? extends String> triggered;
 
