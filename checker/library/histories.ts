@@ -83,7 +83,7 @@ export interface IncidentResult {
    * and "livelock-ID-N" is a livelock of the row with that ID.
    */
   readonly traces: Readonly<Record<string, Trace>>;
-  /** The state at the start of the outage, for {@link check}, or null if no remedy was checked. */
+  /** The state at the start of the outage, for {@link check}, or null if no mitigation was checked. */
   readonly scenario: ScenarioFile | null;
 }
 
@@ -119,12 +119,12 @@ export async function incident(
     createLocalExecutor({ deadlineMs: limits.options.deadlineMs }),
   );
 
-  const [asItWas] = result.remedies;
+  const [unchanged] = result.mitigations;
   const traces = [...listTraces(result)].map(([name, trace]) => [name, withEvents(trace)] as const);
   return {
     report: result.report,
     traces: Object.fromEntries(traces),
-    scenario: asItWas === undefined ? null : toScenarioFile(asItWas.scenario),
+    scenario: unchanged === undefined ? null : toScenarioFile(unchanged.scenario),
   };
 }
 

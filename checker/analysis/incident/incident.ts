@@ -2,11 +2,11 @@
  * Explains why a cluster had no leader. It explains elections, and nothing else.
  *
  *     explain/        logs → outages and their causes, and a trace that prints the same lines
- *     remedies/       trace → checks of what would have helped
+ *     mitigations/       trace → checks of what would have helped
  *     wording/        both → the report, in which each statement cites its lines
  *     report/         the report → index.html, and the files that it links to
  *
- * `explainIncident` takes a second or two. `compareRemedies` can take a minute, so a caller should show
+ * `explainIncident` takes a second or two. `compareMitigations` can take a minute, so a caller should show
  * the explanation first.
  */
 
@@ -20,7 +20,7 @@ import { checkMitigations } from "./mitigations/check-mitigations.ts";
 import { listMitigations } from "./mitigations/list-mitigations.ts";
 import type { IncidentReport } from "./schema.ts";
 import type { Incident } from "./types.ts";
-import { isCauseUnknown } from "./wording/circumstances.ts";
+import { isCauseUnknown } from "./wording/context.ts";
 import { describeAnalysis } from "./wording/explanation.ts";
 import { hasPreVoteEverywhere } from "./wording/fix.ts";
 import { describeMitigations } from "./wording/mitigations.ts";
@@ -33,28 +33,32 @@ export async function explainIncident(
 ): Promise<Incident> {
   const analysis = analyzeLogs(history, options);
   const { outage, settings, logs } = analysis;
-  const isWhole = outage !== null && outage.lastBeyondHole === undefined;
+  const isWhole = outage !== null && outage.lastBeyondGap === undefined;
   const search = isWhole ? await matchOutage(outage, settings, logs, limits) : null;
 
   const match = search?.kind === "found" ? search : null;
-  return { report: describeAnalysis(analysis, search), analysis, match, remedies: [] };
+  return { report: describeAnalysis(analysis, search), analysis, match, mitigations: [] };
 }
 
-/** Adds the remedies to an incident. Without a match there are none, since the model may not fit. */
+/** Adds the mitigations to an incident. Without a match there are none, since the model may not fit. */
 export async function compareMitigations(incident: Incident, execute: Executor): Promise<Incident> {
   const { report, analysis, match } = incident;
   const applicable = match === null ? [] : listMitigations(analysis, match);
   if (applicable.length === 0) return incident;
 
   const { length } = report.outages[report.explained!]!;
-  const remedies = await checkMitigations(applicable, length?.isExact ? length.ms : null, execute);
-  const table = describeMitigations(remedies, {
+  const mitigations = await checkMitigations(
+    applicable,
+    length?.isExact ? length.ms : null,
+    execute,
+  );
+  const table = describeMitigations(mitigations, {
     fixes: report.fixes,
     hasPreVote: hasPreVoteEverywhere(analysis.logs),
     isCauseUnknown: isCauseUnknown(analysis.outage!, analysis.logs),
     outageLength: length?.text,
   });
-  return { ...incident, remedies, report: { ...report, remedies: table } };
+  return { ...incident, mitigations, report: { ...report, remedies: table } };
 }
 
 /**
@@ -63,13 +67,13 @@ export async function compareMitigations(incident: Incident, execute: Executor):
  * script must not take a cluster that is still down for a success.
  */
 export function judgeIncident(report: IncidentReport): OverallVerdict {
-  const { unexplained, gaps, outages, match, remedies } = report;
-  if (remedies?.safety === "violated") return "fail";
+  const { unexplained, gaps, outages, match, remedies: mitigations } = report;
+  if (mitigations?.safety === "violated") return "fail";
   if (unexplained.length > 0 || gaps.length > 0) return "unknown";
   if (outages.some(({ isOngoing }) => isOngoing)) return "unknown";
   if (match !== null && match.result !== "found") return "unknown";
-  if (remedies === null) return "pass";
+  if (mitigations === null) return "pass";
 
-  const verdicts = [remedies.safety, ...remedies.rows.map(({ verdict }) => verdict)];
+  const verdicts = [mitigations.safety, ...mitigations.rows.map(({ verdict }) => verdict)];
   return verdicts.includes("unknown") ? "unknown" : "pass";
 }

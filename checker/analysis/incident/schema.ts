@@ -1,4 +1,4 @@
-/** Defines the report of `quorate incident`. `--json` prints it, and the screen and the page show it. */
+/** Defines the report of `quorate incident`. `--json` prints it, and the terminal and the HTML report show it. */
 
 import Type, { type TSchema } from "typebox";
 
@@ -63,7 +63,7 @@ export type OutageSummary = InferReadonly<typeof outage>;
 
 const verdict = stringEnum("holds", "violated", "unknown");
 
-const remedyRow = strictObject({
+const mitigationRow = strictObject({
   id: stringEnum("none", "timers", "upgrade", "prevote", "prevention"),
   label: text,
   /** The name that `quorate check` takes. */
@@ -76,11 +76,11 @@ const remedyRow = strictObject({
   mean: orNull(text),
   p99: orNull(text),
 });
-export type MitigationRow = InferReadonly<typeof remedyRow>;
+export type MitigationRow = InferReadonly<typeof mitigationRow>;
 
 const remedies = strictObject({
   /** The first row is the cluster as it was. */
-  rows: Type.Array(remedyRow),
+  rows: Type.Array(mitigationRow),
   safety: verdict,
   /** The simulated chance of so long an outage, as a sentence. It is null unless the length is exact. */
   chance: orNull(text),
@@ -134,7 +134,7 @@ export const incidentReportSchema = createDocumentSchema(
     ),
     /** What was guessed. */
     assumed: Type.Array(text),
-    /** It is null without a match, or if no remedy applies to the cause. */
+    /** It is null without a match, or if no mitigation applies to the cause. */
     remedies: orNull(remedies),
   },
   11,

@@ -13,7 +13,7 @@ export interface Incident {
   readonly report: IncidentReport;
   readonly analysis: Analysis;
   readonly match: Match | null;
-  readonly remedies: readonly CheckedMitigation[];
+  readonly mitigations: readonly CheckedMitigation[];
 }
 
 /** A change that an operator could have made, as a model that starts where the outage began. */
@@ -26,7 +26,7 @@ export interface Mitigation {
 
 export interface CheckedMitigation extends Mitigation {
   readonly stableLeader: Result;
-  /** These are checked only for some remedies. */
+  /** These are checked only for some mitigations. */
   readonly rounds: Result | undefined;
   readonly safety: readonly Result[];
   readonly slowest: Result | undefined;

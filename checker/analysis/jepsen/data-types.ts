@@ -27,7 +27,7 @@ type Operations = readonly ClientOperation[];
 export type StateTest = (state: string) => boolean;
 
 /** What can become of a state. */
-export type Prospect =
+export type Readability =
   /** A read may yet see it. */
   | "readable"
   /** No read succeeds until it is overwritten, so all such states are equivalent. */
@@ -40,7 +40,7 @@ export type Prospect =
 
 /** Each hint receives the operations that can be placed next, in the order of their completions. */
 export interface SearchHints {
-  readonly selectProspect?: (pending: Operations) => (state: string) => Prospect;
+  readonly selectReadability?: (pending: Operations) => (state: string) => Readability;
   /** Returns a test that fails only for a state that no indeterminate operation need create now. */
   readonly selectUseful?: (pending: Operations) => StateTest;
 }
@@ -145,22 +145,24 @@ function createKvHints(operations: Operations): SearchHints {
     ({ f, outcome }) => outcome === "info" && f === "put",
   );
 
-  function selectProspect(pending: Operations): (value: string) => Prospect {
+  function selectReadability(pending: Operations): (value: string) => Readability {
     const firstUnstarted = sortedIndex(invocationTimes, pending[0]!.completedAt);
-    const { nextGet, rivals } = lookAheadToGet(pending, getsAndPuts, firstUnstarted);
+    const { nextGet, candidates } = lookAheadToGet(pending, getsAndPuts, firstUnstarted);
     if (nextGet === undefined) return () => "settled";
 
     const canServeGet = ({ f, invokedAt, written }: ClientOperation): boolean =>
       f === "put" && invokedAt < nextGet.completedAt! && canGrowInto(written!, nextGet);
-    const isServedByPut = rivals.some(canServeGet) || indeterminatePuts.some(canServeGet);
+    const isServedByPut = candidates.some(canServeGet) || indeterminatePuts.some(canServeGet);
 
     return (value) => {
       if (!isServedByPut && !canGrowInto(value, nextGet)) return "settled";
-      const isRead = rivals.some((rival) => rival.f === "get" && canGrowInto(value, rival));
+      const isRead = candidates.some(
+        (candidate) => candidate.f === "get" && canGrowInto(value, candidate),
+      );
       return isRead ? "readable" : "unreadable";
     };
   }
-  return { selectProspect };
+  return { selectReadability };
 }
 
 /**
@@ -170,17 +172,17 @@ function createKvHints(operations: Operations): SearchHints {
  * @param firstUnstarted - The index in `getsAndPuts` of the first that is neither placed nor pending.
  */
 function lookAheadToGet(pending: Operations, getsAndPuts: Operations, firstUnstarted: number) {
-  const rivals = [...pending];
+  const candidates = [...pending];
   let nextGet = pending.find(({ f }) => f === "get");
   for (let i = firstUnstarted; i < getsAndPuts.length; i += 1) {
     const operation = getsAndPuts[i]!;
     const deadline = nextGet?.completedAt ?? Infinity;
     if (operation.invokedAt > deadline) break;
-    rivals.push(operation);
+    candidates.push(operation);
     // A get that begins later may still complete earlier.
     if (operation.f === "get" && operation.completedAt! < deadline) nextGet = operation;
   }
-  return { nextGet, rivals };
+  return { nextGet, candidates };
 }
 
 /** Tests whether appends can lead from a string to the result of a get. */

@@ -72,7 +72,7 @@ class OperationList {
     const { line, process } = event;
     const earlier = this.#pending.get(process);
     if (earlier) {
-      throw blameProcess(
+      throw createProcessError(
         event,
         `invokes an operation before it completes that of line ${earlier.line}`,
       );
@@ -107,7 +107,7 @@ class OperationList {
       // An :info without an invocation is only a marker, which Knossos also accepts. But if it names an
       // update, the invocation has been lost, and a correct read of that update would seem wrong.
       if (type === "info" && !updateFunctions.includes(f)) return;
-      throw blameProcess(event, "completes an operation that it has not invoked");
+      throw createProcessError(event, "completes an operation that it has not invoked");
     }
     this.#pending.set(process, null);
 
@@ -125,7 +125,7 @@ class OperationList {
   }
 }
 
-const blameProcess = ({ line, process }: ClientEvent, problem: string): ClientHistoryError =>
+const createProcessError = ({ line, process }: ClientEvent, problem: string): ClientHistoryError =>
   new ClientHistoryError(line, `process ${formatValueForError(process)} ${problem}`);
 
 function completeOperation(

@@ -131,14 +131,15 @@ export class LinearizationSearch {
     const rank = frontier - backtrackDistance * current.usedCount;
 
     const hints = this.selectHints(current);
-    const rate = hints.selectProspect?.(pending);
-    const prospect = rate?.(current.state) ?? "readable";
-    if (!this.#visited.add(current, prospect === "readable" ? current.state : unreadState)) return;
+    const rate = hints.selectReadability?.(pending);
+    const readability = rate?.(current.state) ?? "readable";
+    if (!this.#visited.add(current, readability === "readable" ? current.state : unreadState))
+      return;
     this.states += 1;
     this.effort.states += 1;
 
     // If the order makes no difference, one order is enough, and no indeterminate operation can help.
-    const isSettled = prospect === "settled";
+    const isSettled = readability === "settled";
     const candidates = isSettled ? pending.slice(0, 1) : pending;
     const isReadable: StateTest = (state) => rate === undefined || rate(state) === "readable";
 

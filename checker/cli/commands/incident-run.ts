@@ -1,4 +1,4 @@
-/** Runs `quorate incident`. It prints the explanation and saves the trace before it checks the remedies. */
+/** Runs `quorate incident`. It prints the explanation and saves the trace before it checks the mitigations. */
 
 import { readdirSync, readFileSync } from "node:fs";
 import { dirname, join } from "node:path";
@@ -102,7 +102,7 @@ async function readInput(paths: readonly string[], { member, maxSeconds }: Incid
   return { history, limits };
 }
 
-/** Prints the explanation, saves its trace, and checks the remedies. The first threads start meanwhile. */
+/** Prints the explanation, saves its trace, and checks the mitigations. The first threads start meanwhile. */
 async function explainAndCompare(
   history: LogHistory,
   options: IncidentCommandOptions,

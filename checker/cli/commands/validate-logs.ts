@@ -32,7 +32,7 @@ interface SortedFiles {
   readonly hasHistories: boolean;
 }
 
-const answerByVerdict = { consistent: "pass", violated: "fail", unknown: "unknown" } as const;
+const overallVerdicts = { consistent: "pass", violated: "fail", unknown: "unknown" } as const;
 
 /** Takes the options, and throws, as `validateFiles` does. */
 export async function validateMixedFiles(
@@ -58,12 +58,12 @@ export async function validateMixedFiles(
   if (!hasHistories) {
     const isText = options.format === "text";
     out(isText ? formatValidationReport(shareable) : serializeQuorateDocument(shareable).trimEnd());
-    return answerByVerdict[report.verdict];
+    return overallVerdicts[report.verdict];
   }
   // As JSON, the report on the logs becomes a part of that on the histories.
   if (options.format === "text") out(`${formatValidationReport(shareable)}\n`);
   const ofHistories = await validateClientHistories(nonLogs, options, out, shareable);
-  return combineVerdicts([answerByVerdict[report.verdict], ofHistories]);
+  return combineVerdicts([overallVerdicts[report.verdict], ofHistories]);
 }
 
 const flagsOfReplay = ["--quiet", "--max-seconds", "--max-memory"];

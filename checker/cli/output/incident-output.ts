@@ -1,10 +1,10 @@
 /**
- * Lays out the screen of `incident`, in two parts. The first is printed before the remedies are checked:
+ * Lays out the screen of `incident`, in two parts. The first is printed before the mitigations are checked:
  *
  *     etcd 3.1.4: no stable leader for 13 s after mn-1 rejoined
  *     Not explained, Missing, Cause, Warning, Fix, What happened, the last lines, all outages
  *
- *     What would have helped, How to get there, Checked, Assumed, Report, Trace
+ *     What would have helped, How to apply the fix, Checked, Assumed, Report, Trace
  */
 
 import { basename } from "node:path";
@@ -22,7 +22,7 @@ import {
   listCauses,
   listNumberedOutages,
 } from "#checker/analysis/incident/wording/explanation.ts";
-import { formatCitation, formatLocations } from "#checker/analysis/incident/wording/statement.ts";
+import { formatCitation } from "#checker/analysis/incident/wording/statement.ts";
 import { recoveryGuideLink } from "#checker/analysis/incident/wording/unexplained.ts";
 import { collectingAdvice } from "#checker/analysis/logs/parse/errors.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
@@ -44,7 +44,7 @@ export function formatExplanation(report: IncidentReport, hasPage = false): stri
   const pointer = leavesStepsToPage(report, hasPage)
     ? "Follow the report's steps, since a restart can cause another outage."
     : "The steps are below.";
-  const answer = {
+  const summary = {
     Missing: gaps.length === 0 ? [] : [...abridge(citeAll(gaps)), ...advice],
     Cause: citeAll(listCauses(report)),
     Warning: citeAll(warnings),
@@ -57,8 +57,8 @@ export function formatExplanation(report: IncidentReport, hasPage = false): stri
     unexplained.length === 0
       ? []
       : [...wrapText(recoveryGuideLink.text, "", ""), recoveryGuideLink.url],
-    ...formatLabeled(answer),
-    formatStory(report),
+    ...formatLabeled(summary),
+    formatPhases(report),
     formatItems("What each member logged last", citeAll(lastFacts)),
     formatItems("All outages (choose one with --outage N)", outages),
   ]);
@@ -66,17 +66,17 @@ export function formatExplanation(report: IncidentReport, hasPage = false): stri
 
 /** Formats the results of the model, and the steps to the fix. It is empty if there are neither. */
 export function formatModelResults(report: IncidentReport, hasPage = false): string {
-  const { match, assumed, remedies, files } = report;
+  const { match, assumed, remedies: mitigations, files } = report;
   const steps = leavesStepsToPage(report, hasPage) ? [] : formatSteps(listAllSteps(report));
   if (match === null) return joinBlocks([steps]);
 
-  const advice = { Warning: compact([remedies?.warning]), Fix: compact([remedies?.fix]) };
+  const advice = { Warning: compact([mitigations?.warning]), Fix: compact([mitigations?.fix]) };
   const grounds = {
-    Checked: [...(remedies?.checked ?? []), cite(match, files)],
-    Assumed: compact([[...assumed, ...(remedies?.assumed ?? [])].join(" ")]),
+    Checked: [...(mitigations?.checked ?? []), cite(match, files)],
+    Assumed: compact([[...assumed, ...(mitigations?.assumed ?? [])].join(" ")]),
   };
   return joinBlocks([
-    remedies === null ? [] : formatRemedies(remedies),
+    mitigations === null ? [] : formatMitigations(mitigations),
     formatSections(advice),
     steps,
     formatSections(grounds),
@@ -91,7 +91,7 @@ const leavesStepsToPage = ({ steps }: IncidentReport, hasPage: boolean): boolean
 function formatSteps(steps: readonly string[]): Lines {
   if (steps.length === 0) return [];
   return [
-    terminalColors.bold("How to get there"),
+    terminalColors.bold("How to apply the fix"),
     ...steps.flatMap((step, i) => wrapAfter(`  ${i + 1}. `, step)),
   ];
 }
@@ -101,22 +101,22 @@ function cite(statement: Statement, files: readonly string[]): string {
   return `${statement.text} [${formatCitation(statement, files)}]`;
 }
 
-/** With a single file, the heading names it, so that the citations can be bare numbers. */
-function formatStory({ story, files }: IncidentReport): Lines {
+/** With a single file, the heading names it, so that each citation need not. */
+function formatPhases({ story, files }: IncidentReport): Lines {
   if (story.length === 0) return [];
-  const source = files.length === 1 ? ` (with lines of ${toPlainLine(basename(files[0]!))})` : "";
+  const source = files.length === 1 ? ` (citing ${toPlainLine(basename(files[0]!))})` : "";
   const timeWidth = Math.max(...story.map(({ time }) => time?.length ?? 0));
 
-  const lines = abridge(story).flatMap((chapter) => {
-    if (typeof chapter === "string") return `  ${chapter}`;
-    const text = `${chapter.text} [${formatLocations(chapter, files)}]`;
-    return wrapAfter(`  ${(chapter.time ?? "").padEnd(timeWidth)}  `, text);
+  const lines = abridge(story).flatMap((phase) => {
+    if (typeof phase === "string") return `  ${phase}`;
+    const text = `${phase.text} [${formatCitation(phase, files)}]`;
+    return wrapAfter(`  ${(phase.time ?? "").padEnd(timeWidth)}  `, text);
   });
   return [terminalColors.bold("What happened") + source, ...lines];
 }
 
-function formatRemedies({ rows, chance }: MitigationTable): Lines {
-  const [meanTitle, p99Title] = ["mean outage", "99% within"];
+function formatMitigations({ rows, chance }: MitigationTable): Lines {
+  const [meanTitle, p99Title] = ["mean outage", "99th percentile"];
   const table = formatTerminalTable({
     head: ["What would have helped", "worst case", meanTitle, p99Title],
     rows: rows.map(({ label, worstCase, verdict, mean, p99 }) => [
@@ -160,7 +160,11 @@ function abridge<Item>(items: readonly Item[]): readonly (Item | string)[] {
   ];
 }
 
-const wrapAfter = (prefix: string, text: string): Lines =>
-  wrapText(text, prefix, " ".repeat(prefix.length));
+/** Wraps a text with a hanging indent. A citation such as "[line 298]" is kept in one piece. */
+function wrapAfter(prefix: string, text: string): Lines {
+  const joined = text.replaceAll(/(?<=\[lines?) /g, "_");
+  const lines = wrapText(joined, prefix, " ".repeat(prefix.length));
+  return lines.map((line) => line.replaceAll(/(?<=\[lines?)_/g, " "));
+}
 
 const joinBlocks = (blocks: readonly Lines[]): string => joinParagraphs(blocks).join("\n");

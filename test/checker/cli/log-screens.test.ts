@@ -19,7 +19,7 @@ const say = (text: string, ...lines: number[]) => ({
   text,
   lines: lines.map((line) => ({ file: "logs/a.log", line, text: "" })),
 });
-const chapter = (text: string, time: string | null = null) => ({ ...say(text, 1), time });
+const phase = (text: string, time: string | null = null) => ({ ...say(text, 1), time });
 const outage: OutageSummary = {
   text: "no leader",
   time: "10:00",
@@ -71,18 +71,18 @@ test.for<[string, Partial<IncidentReport>, string[]]>([
   ],
   [
     "aligned chapters",
-    { story: [chapter("One.", "10:00"), chapter(wide)] },
+    { story: [phase("One.", "10:00"), phase(wide)] },
     [
       "",
-      "What happened (with lines of a.log)",
-      "  10:00  One. [1]",
+      "What happened (citing a.log)",
+      "  10:00  One. [line 1]",
       `         ${wide}`,
-      "         [1]",
+      "         [line 1]",
     ],
   ],
   [
     "the file in each citation if there are several",
-    { files: ["logs/a.log", "b.log"], story: [chapter("One.")], warnings: [say("Slow.", 3)] },
+    { files: ["logs/a.log", "b.log"], story: [phase("One.")], warnings: [say("Slow.", 3)] },
     ["", "Warning  Slow. [a.log:3]", "", "What happened", "    One. [a.log:1]"],
   ],
   [
@@ -102,7 +102,7 @@ test("the parts of an explanation come in the order of their urgency", () => {
     fixes: ["Upgrade."],
     outages: [outage, outage],
     explained: 0,
-    story: [chapter("One.")],
+    story: [phase("One.")],
     lastFacts: [say("Voted.")],
   });
   const starts = [
@@ -123,7 +123,7 @@ test("the parts of an explanation come in the order of their urgency", () => {
 
 test.for(["gaps", "story", "lastFacts"])("%s is abridged only if that saves a line", (field) => {
   const show = (count: number) =>
-    explain({ [field]: range(count).map((i) => chapter(`#${i + 1}`)) })
+    explain({ [field]: range(count).map((i) => phase(`#${i + 1}`)) })
       .match(/#\d|(?<= {2})\(\d more.*/g)
       ?.join(" ");
   expect(show(7)).toBe("#1 #2 #3 #4 #5 #6 #7");
@@ -131,7 +131,7 @@ test.for(["gaps", "story", "lastFacts"])("%s is abridged only if that saves a li
 });
 
 test("the name of a log cannot control the terminal", () => {
-  expect(explain({ files: ["\u001b[8m.log"], story: [chapter("One.")] })).not.toContain("\u001b");
+  expect(explain({ files: ["\u001b[8m.log"], story: [phase("One.")] })).not.toContain("\u001b");
 });
 
 const match = { result: "found", ...say("Matched.", 1) } as const;
@@ -155,21 +155,21 @@ test.for<[string, Partial<IncidentReport>, string[]]>([
   [
     "steps, but no outage",
     { steps: ["Wait.", `Go ${wide}`] },
-    ["How to get there", "  1. Wait.", "  2. Go", `     ${wide}`],
+    ["How to apply the fix", "  1. Wait.", "  2. Go", `     ${wide}`],
   ],
   ["only a match", { match }, ["Checked  Matched. [line 1]"]],
   [
     "remedies",
     { match, remedies, assumed: ["3 members."] },
     [
-      "What would have helped  worst case  mean outage  99% within",
+      "What would have helped  worst case  mean outage  99th percentile",
       "  as it was             LIVELOCK",
-      "  PreVote               1 round             2 s         4 s",
+      "  PreVote               1 round             2 s              4 s",
       "",
       "Warning  Wait.",
       "Fix      Upgrade.",
       "",
-      "How to get there",
+      "How to apply the fix",
       "  1. Restart.",
       "",
       "Checked  Searched.",

@@ -10,11 +10,11 @@ import type { IncidentReport } from "#checker/analysis/incident/schema.ts";
 /** quorate's words for a claim, and etcd's words that show it. */
 const proofs: readonly [claim: RegExp, line: RegExp][] = [
   [/heard from no quorum/, /quorum is not active/],
-  [/deposed|heard of a higher term/, /with higher term/],
-  [/handed over|to take over/, /MsgTimeoutNow|starts an election to get leadership/],
+  [/forced .* to step down|heard of a higher term/, /with higher term/],
+  [/transferred its leadership|to take over/, /MsgTimeoutNow|starts an election to get leadership/],
   [/was stopped/, /signal|stop/i],
   [/rejected its stale log|had already voted/, /rejected Msg/],
-  [/believing in a leader/, /lease is not expired/],
+  [/leader lease/, /lease is not expired/],
   [/waited for its disk/, /slow fdatasync|sync duration/],
   [/sent no heartbeat/, /heartbeat/],
   [/won term|became the leader/, /became leader/],

@@ -71,7 +71,7 @@ const faultsByCause: Partial<
 };
 
 /** A cause names those whom it blames before these words. */
-const endOfBlame = /, which | rejoined | handed over | asked /;
+const endOfBlame = /, which | rejoined | transferred | asked | remained after /;
 
 function isPossible(
   { kind, text }: OutageSummary["cause"],

@@ -3,7 +3,7 @@
  *
  *     read-facts.ts          lines → facts
  *     outages.ts             facts → outages
- *     around-holes.ts        outage → the part that no missing line could refute
+ *     around-gaps.ts         outage → the part that no missing line could refute
  *     choose-outage.ts       outages → the one that cost the most
  *     cause.ts, settings.ts  outage → its cause, and the settings that had a part in it
  *
@@ -16,11 +16,11 @@ import type { LogHistory } from "#checker/analysis/logs/history/history.ts";
 import { resolveTimers, type TimerOptions } from "#checker/analysis/logs/history/timers.ts";
 import { formatCountWithNoun } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import { joinAcrossHoles, keepCertainPart } from "./around-holes.ts";
+import { joinAcrossGaps, keepCertainPart } from "./around-gaps.ts";
 import { chooseOutage } from "./choose-outage.ts";
 import { findPendingDisruptions, type PendingDisruption } from "./disruption.ts";
 import type { FactOf } from "./facts.ts";
-import { hasHolesEverywhere } from "./holes.ts";
+import { hasGapsEverywhere } from "./log-gaps.ts";
 import { prepareLogs, type Logs } from "./logs.ts";
 import { findLongerStalls } from "./longer-stall.ts";
 import { findOutages, type ExplainedOutage } from "./outages.ts";
@@ -38,10 +38,10 @@ export interface AnalysisOptions extends TimerOptions {
 
 export interface Analysis {
   readonly logs: Logs;
-  /** Whether the logs have holes everywhere, as after grep. Nothing is then concluded from a line's absence. */
+  /** Whether the logs have gaps everywhere, as after grep. Nothing is then concluded from a line's absence. */
   readonly isFiltered: boolean;
   readonly outages: readonly ExplainedOutage[];
-  /** The outages that are not among those, since a hole could refute all of them. */
+  /** The outages that are not among those, since a gap could refute all of them. */
   readonly withheld: readonly ExplainedOutage[];
   /** The chosen outage, or null if there is none. */
   readonly outage: ExplainedOutage | null;
@@ -57,20 +57,20 @@ export interface Analysis {
 export function analyzeLogs(history: LogHistory, options: AnalysisOptions = {}): Analysis {
   const logs = prepareLogs(history, options);
   // An outage is the absence of lines that name a leader, and a filter may have removed just those.
-  const isFiltered = hasHolesEverywhere(history);
-  const apparent = isFiltered ? [] : joinAcrossHoles(findOutages(logs), logs);
+  const isFiltered = hasGapsEverywhere(history);
+  const apparent = isFiltered ? [] : joinAcrossGaps(findOutages(logs), logs);
   const parts = new Map(apparent.map((each) => [each, keepCertainPart(each, apparent, logs)]));
   const certain = apparent.filter((each) => parts.get(each) !== null);
   const kept = wouldMislead(certain, apparent, logs) ? [] : certain;
   const withheld = difference(apparent, kept);
   const outages = kept.map((each) => parts.get(each)!);
 
-  const isIncomplete = isFiltered || logs.holes.length > 0;
+  const isIncomplete = isFiltered || logs.logGaps.length > 0;
   if (isIncomplete && outages.length === 0 && options.outage !== undefined)
     throw new UsageError(
       `--outage ${options.outage}: the logs are too incomplete to list outages. Omit the option to see what is missing.`,
     );
-  // A hole must not make a long outage lose to a short one.
+  // A gap must not make a long outage lose to a short one.
   const chosen = selectOutage(kept, options.outage, logs);
   const outage = chosen && parts.get(chosen)!;
 
@@ -95,7 +95,7 @@ export function analyzeLogs(history: LogHistory, options: AnalysisOptions = {}):
   };
 }
 
-/** The trouble of single members must not stand in for a worse outage of the cluster that a hole withholds. */
+/** The trouble of single members must not stand in for a worse outage of the cluster that a gap withholds. */
 const wouldMislead = (
   certain: readonly ExplainedOutage[],
   apparent: readonly ExplainedOutage[],

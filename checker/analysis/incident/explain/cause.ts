@@ -2,23 +2,23 @@
  * Decides how an outage began. Each kind of cause carries the facts that prove it.
  *
  * A leader that is killed, paused or cut off looks the same to its followers, so there is no kind for any
- * of those. The cause is then "timeout", and the reader can often tell more from the circumstances.
+ * of those. The cause is then "timeout", and the reader can often tell more from the context.
  */
 
 import { uniqBy } from "es-toolkit";
 
-import { selectAbsences, type Absence } from "./absences.ts";
+import { selectDowntimes, type Downtime } from "./downtimes.ts";
 import { findDisruption, type Disruption } from "./disruption.ts";
 import { isKind, lacksLeader, selectFacts, sliceByTime, type Fact, type FactOf } from "./facts.ts";
 import { leaveNoQuorum, type Logs } from "./logs.ts";
-import { findHandover, findSilentLossOfQuorum, type Outage } from "./outage.ts";
+import { findCompletedTransfer, findSilentLossOfQuorum, type Outage } from "./outage.ts";
 
 export type Cause =
   | Disruption
   /** `stop` is the request to stop that made the leader hand over, if there was one. */
   | { readonly kind: "handover"; readonly campaign: Fact; readonly stop: Fact | undefined }
   | { readonly kind: "unfinishedHandover"; readonly campaign: Fact }
-  | { readonly kind: "noQuorum"; readonly absences: readonly Absence[] }
+  | { readonly kind: "noQuorum"; readonly downtimes: readonly Downtime[] }
   | { readonly kind: "leaderExited"; readonly exit: FactOf<"exited" | "failed"> }
   | { readonly kind: "leaderRestarted" | "startedWithoutLeader"; readonly start: Fact }
   | { readonly kind: "leaderHeardNoQuorum"; readonly stepDown: Fact }
@@ -28,14 +28,14 @@ export type Cause =
 export function findCause(outage: Outage, logs: Logs): Cause {
   return (
     findDisruption(outage, logs) ??
-    findPlannedHandover(outage, logs) ??
+    findPlannedTransfer(outage, logs) ??
     findLostQuorum(outage, logs) ??
     classifyTrigger(outage)
   );
 }
 
-function findPlannedHandover(outage: Outage, logs: Logs): Cause | null {
-  const campaign = findHandover(outage, logs);
+function findPlannedTransfer(outage: Outage, logs: Logs): Cause | null {
+  const campaign = findCompletedTransfer(outage, logs);
   if (campaign === null) return null;
 
   const { formerLeader, last, timeoutMs } = outage;
@@ -48,27 +48,27 @@ function findPlannedHandover(outage: Outage, logs: Logs): Cause | null {
 }
 
 /**
- * Looks for absences that leave no quorum half a timeout into the outage, before any election is due.
+ * Looks for downtimes that leave no quorum half a timeout into the outage, before any election is due.
  * They must last as long again, since a connection that is closed and opened again takes no member away.
  */
 function findLostQuorum(outage: Outage, logs: Logs): Cause | null {
   const earlier = findSilentLossOfQuorum(outage, logs);
-  if (earlier.length > 0) return { kind: "noQuorum", absences: earlier };
+  if (earlier.length > 0) return { kind: "noQuorum", downtimes: earlier };
 
   const { trigger, last, isOngoing, timeoutMs } = outage;
   const [startMs, endMs] = [trigger.timeMs + timeoutMs / 2, trigger.timeMs + timeoutMs];
   if (!isOngoing && last.timeMs < endMs) return null;
 
   const voters = logs.listVoters(startMs)?.map(logs.nameOf);
-  const absences = selectAbsences(logs.absences, startMs, endMs).filter(
+  const downtimes = selectDowntimes(logs.downtimes, startMs, endMs).filter(
     ({ member }) => voters?.includes(member) ?? true,
   );
-  const members = absences.map(({ member }) => member);
-  return leaveNoQuorum(members, startMs, logs) ? { kind: "noQuorum", absences } : null;
+  const members = downtimes.map(({ member }) => member);
+  return leaveNoQuorum(members, startMs, logs) ? { kind: "noQuorum", downtimes } : null;
 }
 
-/** If the leader is among several members that lack one, its own loss of office says how that began. */
-function findLossOfOffice(outage: Outage): Fact | undefined {
+/** If the leader is among several members that lack one, its own loss of leadership says how that began. */
+function findLossOfLeadership(outage: Outage): Fact | undefined {
   const { trigger, facts, formerLeader, members, isClusterWide } = outage;
   if (isClusterWide || members.length === 1) return undefined;
   return sliceByTime(facts, 0, trigger.timeMs).find(
@@ -78,7 +78,7 @@ function findLossOfOffice(outage: Outage): Fact | undefined {
 
 function classifyTrigger(outage: Outage): Cause {
   const { facts, formerLeader } = outage;
-  const trigger = findLossOfOffice(outage) ?? outage.trigger;
+  const trigger = findLossOfLeadership(outage) ?? outage.trigger;
   if (isKind(trigger, "exited", "failed")) return { kind: "leaderExited", exit: trigger };
   if (trigger.kind === "lostQuorum") return { kind: "leaderHeardNoQuorum", stepDown: trigger };
   if (trigger.kind === "started") {

@@ -43,7 +43,7 @@ export function chooseOutage(
   return maxBy(costly, cost) ?? maxBy(outages, weigh);
 }
 
-/** Tests whether a leader was lost, which it is not in a handover or a follower's quick restart. */
+/** Tests whether a leader was lost, which it is not in a leadership transfer or a follower's quick restart. */
 function isLossOfLeader(outage: ExplainedOutage): boolean {
   return outage.cause.kind !== "handover" && !isQuickRestart(outage);
 }
@@ -77,9 +77,9 @@ function estimateCostMs(
     const earlier = ofMembers.filter((ofMember) => isEarlySign(ofMember, outage, logs));
     return Math.max(lengthMs, ...earlier.map((each) => estimateCostMs(each, [], logs)));
   }
-  if (!keepsOffice(outage, logs)) return lengthMs;
+  if (!keepsLeadership(outage, logs)) return lengthMs;
 
-  // A leader that stalls for a part of the time stays in office, but serves nobody meanwhile.
+  // A leader that stalls for a part of the time stays in charge, but serves nobody meanwhile.
   const [stall] = selectFacts(outage.evidence, "stalled");
   return Math.min(lengthMs, stall?.durationMs ?? 0);
 }
@@ -88,7 +88,7 @@ function estimateCostMs(
 function estimateLengthMs(outage: ExplainedOutage, logs: Logs): number {
   const { cause, trigger, facts, timeoutMs } = outage;
   const loggedMs = measureLoggedMs(outage);
-  // A handover loses any near tie.
+  // A leadership transfer loses any near tie.
   if (cause.kind === "handover") return loggedMs - timeoutMs / 2;
   if (beganWithTimeout(outage)) return loggedMs + timeoutMs;
 
@@ -114,15 +114,17 @@ function isEarlySign(ofMember: ExplainedOutage, ofCluster: Outage, logs: Logs): 
   );
 }
 
-/** Tests whether the logs show that the cluster's leader was still in office at the end of a member's outage. */
-function keepsOffice(outage: Outage, logs: Logs): boolean {
+/** Tests whether the logs show that the cluster's leader was still in charge at the end of a member's outage. */
+function keepsLeadership(outage: Outage, logs: Logs): boolean {
   const { trigger, last, formerLeader } = outage;
   const known = selectFacts(sliceByTime(logs.facts, 0, trigger.timeMs), "elected", "follows").at(
     -1,
   );
   const [next] = selectFacts(sliceByTime(logs.facts, last.timeMs), "elected", "follows");
-  const isSameOffice = known ? next?.term === known.term : next && leaderOf(next) === formerLeader;
-  if (isSameOffice && next!.kind === "follows") return true;
+  const isSameLeadership = known
+    ? next?.term === known.term
+    : next && leaderOf(next) === formerLeader;
+  if (isSameLeadership && next!.kind === "follows") return true;
   if (leaderOf(last) !== null) return false;
 
   // The member was stopped before it found a leader. One that was at work has reported the lost member.

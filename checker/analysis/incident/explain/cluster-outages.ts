@@ -13,12 +13,12 @@ import { uniq, uniqBy } from "es-toolkit";
 
 import type { MemberHistory } from "#checker/analysis/logs/history/history.ts";
 import { readOwnTerm } from "#checker/analysis/logs/history/missing-lines.ts";
-import { listExits, listRunning, selectAbsences } from "./absences.ts";
-import { listDeaths } from "./deaths.ts";
+import { listExits, listRunning, selectDowntimes } from "./downtimes.ts";
+import { listCrashes } from "./crashes.ts";
 import { isKind, lacksLeader, leaderOf, sliceByTime, type Fact, type FactOf } from "./facts.ts";
 import { leaveNoQuorum, type Logs } from "./logs.ts";
 import {
-  findHandover,
+  findCompletedTransfer,
   findInitialLeader,
   listFactsIn,
   maxQuietTimeouts,
@@ -46,7 +46,7 @@ class LeaderScanner {
   #leader: string | null;
   #term = 0;
   /** Whether the leader has said that it no longer leads. A follower may still name it after that. */
-  #hasResigned = false;
+  #hasSteppedDown = false;
   /** The recent facts of the members that have not found a leader since. */
   #losses: Fact[] = [];
 
@@ -57,7 +57,7 @@ class LeaderScanner {
 
   read(fact: Fact): void {
     if (isKind(fact, "elected", "follows")) this.#readLeader(fact);
-    else if (this.#isResignation(fact) || this.#isLoss(fact)) this.#readLoss(fact);
+    else if (this.#isStepDown(fact) || this.#isLoss(fact)) this.#readLoss(fact);
   }
 
   finish(): Span[] {
@@ -66,21 +66,21 @@ class LeaderScanner {
 
   #readLeader(fact: FactOf<"elected" | "follows">): void {
     this.#losses = this.#losses.filter(({ member }) => member !== fact.member);
-    const isOutdated = fact.term < this.#term || (fact.term === this.#term && this.#hasResigned);
+    const isOutdated = fact.term < this.#term || (fact.term === this.#term && this.#hasSteppedDown);
     if (isOutdated && fact.kind === "follows") return;
 
     if (fact.term !== this.#term) this.#losses = [];
     this.#leader = leaderOf(fact);
     this.#term = fact.term;
-    this.#hasResigned = false;
+    this.#hasSteppedDown = false;
 
     if (this.#open !== null) this.#spans.push({ ...this.#open, last: fact });
     this.#open = null;
   }
 
   #readLoss(fact: Fact): void {
-    const resigns = this.#isResignation(fact);
-    this.#hasResigned ||= resigns;
+    const stepsDown = this.#isStepDown(fact);
+    this.#hasSteppedDown ||= stepsDown;
     if (this.#open !== null) {
       this.#open = { ...this.#open, last: fact };
       return;
@@ -92,31 +92,31 @@ class LeaderScanner {
     const losers = [...this.#losses, ...this.#listGone(fact.timeMs, quietMs)].map(
       ({ member }) => member,
     );
-    if (!resigns && !leaveNoQuorum(losers, fact.timeMs, this.#logs)) return;
+    if (!stepsDown && !leaveNoQuorum(losers, fact.timeMs, this.#logs)) return;
 
     // Earlier campaigns have disturbed nobody if the leader was still at work, to hand over or to be deposed.
     const transfer = this.#losses.findLast(
       (loss) => loss.kind === "campaign" && loss.by === "transfer",
     );
     const first = fact.kind === "deposed" && fact.isReply ? fact : (transfer ?? this.#losses[0]!);
-    const formerLeader = resigns ? fact.member : this.#leader;
+    const formerLeader = stepsDown ? fact.member : this.#leader;
     this.#open = { first, trigger: fact, last: fact, formerLeader };
   }
 
-  /** An absence counts only if it lasts, because a leader stays in office if the member is back before it steps down. */
+  /** A downtime counts only if it lasts, because a leader stays in charge if the member is back before it steps down. */
   #listGone(timeMs: number, quietMs: number): { readonly member: string }[] {
     const logs = this.#logs;
-    const exits = listExits(logs.absences, timeMs, timeMs + quietMs).filter(
+    const exits = listExits(logs.downtimes, timeMs, timeMs + quietMs).filter(
       (exit) => !mayHaveReturned(exit, this.#leader, logs),
     );
     // A dead leader has no office to stay in.
-    const deaths = listDeaths(timeMs, timeMs, logs);
-    const isLeaderDead = deaths.some(({ member }) => member === this.#leader);
-    return [...exits, ...(isLeaderDead ? deaths : listDeaths(timeMs, timeMs + quietMs, logs))];
+    const crashes = listCrashes(timeMs, timeMs, logs);
+    const isLeaderDead = crashes.some(({ member }) => member === this.#leader);
+    return [...exits, ...(isLeaderDead ? crashes : listCrashes(timeMs, timeMs + quietMs, logs))];
   }
 
-  /** A leader that was cut off or paused steps down late, when its successor is already in office. */
-  #isResignation(fact: Fact): boolean {
+  /** A leader that was cut off or paused steps down late, when its successor is already in charge. */
+  #isStepDown(fact: Fact): boolean {
     if (fact.kind === "deposed") return fact.oldTerm >= this.#term;
     if (fact.kind === "lostQuorum") return fact.term >= this.#term;
     return isKind(fact, "exited", "failed", "started") && fact.member === this.#leader;
@@ -175,8 +175,8 @@ function mergeLoops(spans: readonly Span[], logs: Logs): Span[] {
 
 function continuesLoop({ trigger }: Span, previous: Span, logs: Logs): boolean {
   if (trigger.kind !== "deposed" || !trigger.isReply) return false;
-  // A handover that has succeeded is not to blame for what happens to the successor.
-  if (findHandover(previous, logs) !== null) return false;
+  // A leadership transfer that has succeeded is not to blame for what happens to the successor.
+  if (findCompletedTransfer(previous, logs) !== null) return false;
   // Nor is the earlier outage to blame for what a member does after it is stopped or started.
   const meanwhile = sliceByTime(logs.facts, previous.last.timeMs, trigger.timeMs);
   if (meanwhile.some((fact) => isKind(fact, "stopped", "failed", "started"))) return false;
@@ -201,22 +201,23 @@ function mayHaveRestarted(
 export function toClusterOutage(span: Span, logs: Logs): Outage {
   const facts = listFactsIn(span, logs);
   const endedTerm = findEndedTerm(span, logs);
-  const members = listWitnesses(span, facts, endedTerm, logs);
+  const members = listLeaderlessMembers(span, facts, endedTerm, logs);
   return {
     ...span,
     facts,
     members,
-    isClusterWide: isVacancy(span, logs) || leaveNoQuorum(members, span.trigger.timeMs, logs),
+    isClusterWide:
+      isLeaderlessInterval(span, logs) || leaveNoQuorum(members, span.trigger.timeMs, logs),
     isOngoing: leaderOf(span.last) === null,
     timeoutMs: logs.timeoutMsOf(span.trigger),
   };
 }
 
-/** A term has one leader, so nobody leads between that one's resignation and the win of the next term. */
-export const isVacancy = (span: Span, logs: Logs): boolean =>
+/** A term has one leader, so nobody leads between that one's step-down and the win of the next term. */
+export const isLeaderlessInterval = (span: Span, logs: Logs): boolean =>
   span.last.kind === "elected" && span.last.term - 1 === findEndedTerm(span, logs);
 
-/** Returns the term whose leader has resigned with a span's trigger, or null if the lines show none. */
+/** Returns the term whose leader has stepped down with a span's trigger, or null if the lines show none. */
 function findEndedTerm({ trigger, formerLeader }: Span, logs: Logs): number | null {
   if (trigger.member !== formerLeader) return null;
   if (trigger.kind === "lostQuorum") return trigger.term;
@@ -230,16 +231,16 @@ function findEndedTerm({ trigger, formerLeader }: Span, logs: Logs): number | nu
 /**
  * Lists the members whose own logs show that they had no leader throughout a span. One whose log begins
  * late or ends early may have had a leader in the rest of it, unless it was gone, or was still in the term
- * whose leader had resigned.
+ * whose leader had stepped down.
  */
-function listWitnesses(
+function listLeaderlessMembers(
   { trigger, last }: Span,
   facts: readonly Fact[],
   endedTerm: number | null,
   logs: Logs,
 ): string[] {
   const quietMs = maxQuietTimeouts * logs.timeoutMsOf(trigger);
-  const goneAtEnd = selectAbsences(logs.absences, last.timeMs, last.timeMs - quietMs);
+  const goneAtEnd = selectDowntimes(logs.downtimes, last.timeMs, last.timeMs - quietMs);
 
   function coversSpan({ member, source }: Fact): boolean {
     const lines = logs.order.byMember.get(source.member.id)!;
@@ -251,7 +252,7 @@ function listWitnesses(
     );
   }
 
-  const earlierExits = listExits(logs.absences, trigger.timeMs, trigger.timeMs);
+  const earlierExits = listExits(logs.downtimes, trigger.timeMs, trigger.timeMs);
   const recent = sliceByTime(logs.facts, trigger.timeMs - quietMs, trigger.timeMs).filter(
     (fact) => "term" in fact,
   );
@@ -259,8 +260,8 @@ function listWitnesses(
   const signs = [...earlierExits, ...latestOfEach, ...facts].filter(
     (fact) => lacksLeader(fact) || isKind(fact, "exited", "failed"),
   );
-  const deaths = listDeaths(trigger.timeMs, trigger.timeMs, logs);
-  return uniq([...signs.filter(coversSpan), ...deaths].map(({ member }) => member));
+  const crashes = listCrashes(trigger.timeMs, trigger.timeMs, logs);
+  return uniq([...signs.filter(coversSpan), ...crashes].map(({ member }) => member));
 }
 
 /** Returns the term in which a member's log begins, or undefined if no line states one. */

@@ -1,6 +1,6 @@
 /**
  * Recognizes a *disruption*: a member without PreVote raises its term on its own, and its next reply
- * deposes a leader that was at work.
+ * deposes a healthy leader.
  *
  *     c became candidate at term 8                                             nobody votes for it
  *     a [term: 7] received a MsgAppResp message with higher term from c [term: 8]
@@ -8,17 +8,17 @@
 
 import { takeRightWhile, uniq } from "es-toolkit";
 
-import { selectAbsences } from "./absences.ts";
+import { selectDowntimes } from "./downtimes.ts";
 import { isKind, leaderOf, selectFacts, sliceByTime, type Fact, type FactOf } from "./facts.ts";
-import { findEndOfHolesMs } from "./holes.ts";
+import { findEndOfGapsMs } from "./log-gaps.ts";
 import { leaveNoQuorum, type Logs } from "./logs.ts";
-import { wasAtWork, type Outage } from "./outage.ts";
+import { wasLeaderHealthy, type Outage } from "./outage.ts";
 import { isStaleCandidateRound, listRounds } from "./rounds.ts";
 
 export interface Disruption {
   readonly kind: "disruption";
   readonly member: string;
-  readonly deposal: FactOf<"deposed">;
+  readonly stepDown: FactOf<"deposed">;
   /** Its campaigns, stops and starts since it last had a leader. Without its log, the requests that the leader ignored. */
   readonly before: readonly Fact[];
   /** Its restart, or its new connection to the leader. Without either, no line shows that it was away. */
@@ -28,24 +28,25 @@ export interface Disruption {
 }
 
 export function findDisruption(outage: Outage, logs: Logs): Disruption | null {
-  const { trigger: deposal, timeoutMs } = outage;
-  if (deposal.kind !== "deposed" || !deposal.isReply) return null;
+  const { trigger: stepDown, timeoutMs } = outage;
+  if (stepDown.kind !== "deposed" || !stepDown.isReply) return null;
 
   // Without a sign of its campaigns, the member may as well have been following a newer leader.
-  const before = listLeadUp(deposal, logs);
+  const before = listLeadUp(stepDown, logs);
   const [first] = before;
-  if (first === undefined || !wasAtWork(deposal, first.timeMs - timeoutMs, logs)) return null;
+  if (first === undefined || !wasLeaderHealthy(stepDown, first.timeMs - timeoutMs, logs))
+    return null;
   if (selectFacts(before, "campaign").some(({ by }) => by !== "timeout")) return null;
 
-  const rejoin = selectFacts(before, "started").at(-1) ?? findReconnection(deposal, first, logs);
-  const obstruction = findObstruction(deposal.from, outage);
-  return { kind: "disruption", member: deposal.from, deposal, before, rejoin, obstruction };
+  const rejoin = selectFacts(before, "started").at(-1) ?? findReconnection(stepDown, first, logs);
+  const obstruction = findObstruction(stepDown.from, outage);
+  return { kind: "disruption", member: stepDown.from, stepDown, before, rejoin, obstruction };
 }
 
 /** If too few others run to replace the leader, it may as well be the leader that was away. */
-function findReconnection(deposal: FactOf<"deposed">, since: Fact, logs: Logs): Fact | null {
-  const { member: leader, from, timeMs } = deposal;
-  const gone = selectAbsences(logs.absences, timeMs, timeMs).map(({ member }) => member);
+function findReconnection(stepDown: FactOf<"deposed">, since: Fact, logs: Logs): Fact | null {
+  const { member: leader, from, timeMs } = stepDown;
+  const gone = selectDowntimes(logs.downtimes, timeMs, timeMs).map(({ member }) => member);
   if (leaveNoQuorum([from, ...gone], timeMs, logs)) return null;
 
   const ends = [leader, from];
@@ -55,10 +56,10 @@ function findReconnection(deposal: FactOf<"deposed">, since: Fact, logs: Logs): 
   );
 }
 
-/** Lists a member's facts since the last that names a leader, or the last hole, up to a time. */
+/** Lists a member's facts since the last that names a leader, or the last gap, up to a time. */
 const listSinceLeader = (member: string, endMs: number, logs: Logs): Fact[] =>
   takeRightWhile(
-    sliceByTime(logs.listFactsOf(member), findEndOfHolesMs(logs.holes, member, endMs), endMs),
+    sliceByTime(logs.listFactsOf(member), findEndOfGapsMs(logs.logGaps, member, endMs), endMs),
     (fact) => leaderOf(fact) === null,
   );
 
@@ -81,10 +82,10 @@ function findObstruction(member: string, { facts }: Outage): Fact | null {
   if (rounds.some(({ isWon }) => isWon)) return null;
 
   const lost = rounds.filter(isStaleCandidateRound);
-  const laterDeposals = selectFacts(facts, "deposed")
+  const laterStepDowns = selectFacts(facts, "deposed")
     .filter(({ from }) => from === member)
     .slice(1);
-  if (lost.length + laterDeposals.length < 2) return null;
+  if (lost.length + laterStepDowns.length < 2) return null;
   return lost[0]?.refusals.find(({ reason }) => reason === "staleLog") ?? null;
 }
 
@@ -143,7 +144,7 @@ export function doOthersKeepLeader(
   logs: Logs,
   witnesses = logs.history.members.map(({ name }) => name),
 ): boolean {
-  const gone = selectAbsences(logs.absences, Infinity, Infinity).map((each) => each.member);
+  const gone = selectDowntimes(logs.downtimes, Infinity, Infinity).map((each) => each.member);
   if (leaveNoQuorum([member, ...gone], Infinity, logs)) return false;
 
   const recentMs = Math.max(evidence[0]!.timeMs, evidence.at(-1)!.timeMs - maxSilenceMs);

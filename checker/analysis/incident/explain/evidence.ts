@@ -10,7 +10,7 @@
 
 import { compact } from "es-toolkit";
 
-import { selectAbsences } from "./absences.ts";
+import { selectDowntimes } from "./downtimes.ts";
 import type { Cause } from "./cause.ts";
 import {
   isKind,
@@ -22,7 +22,7 @@ import {
   type FactOf,
 } from "./facts.ts";
 import { leaveNoQuorum, type Logs } from "./logs.ts";
-import { findLeadInMs, listStalls, type Outage } from "./outage.ts";
+import { findEarliestFaultMs, listStalls, type Outage } from "./outage.ts";
 
 /** One fact, or several reports of closed connections. It is empty if the logs have none, or the cause needs none. */
 export type Evidence = readonly FactOf<"stalled" | "stopped" | "lostQuorum" | "disconnected">[];
@@ -74,10 +74,10 @@ export function findEvidence(cause: Cause, outage: Outage, logs: Logs): Evidence
 /** A follower whose own disk is slow can time out long after the leader has gone. */
 function findStartOfSilenceMs(outage: Outage, logs: Logs): number {
   const { trigger, formerLeader } = outage;
-  const absence = selectAbsences(logs.absences, trigger.timeMs, trigger.timeMs).find(
+  const downtime = selectDowntimes(logs.downtimes, trigger.timeMs, trigger.timeMs).find(
     ({ member }) => member === formerLeader,
   );
-  return Math.min(findLeadInMs(outage), absence?.evidence.timeMs ?? Infinity);
+  return Math.min(findEarliestFaultMs(outage), downtime?.evidence.timeMs ?? Infinity);
 }
 
 /**
@@ -90,7 +90,7 @@ export function selectDecisiveStalls(
   { formerLeader, trigger }: Outage,
   logs: Logs,
 ): readonly FactOf<"stalled">[] {
-  const gone = selectAbsences(logs.absences, trigger.timeMs, trigger.timeMs);
+  const gone = selectDowntimes(logs.downtimes, trigger.timeMs, trigger.timeMs);
   const ofFollowers = stalls.filter(({ member }) => member !== formerLeader);
   const silent = [...ofFollowers, ...gone].map(({ member }) => member);
   if (leaveNoQuorum(silent, trigger.timeMs, logs)) return stalls;

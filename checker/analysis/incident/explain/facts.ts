@@ -58,7 +58,7 @@ export type FactDetails =
       readonly oldTerm: number;
       readonly term: number;
       readonly from: string;
-      /** A vote request deposes a leader only in a handover. A reply does so at any time. */
+      /** A vote request deposes a leader only in a leadership transfer. A reply does so at any time. */
       readonly isReply: boolean;
       /** The line in which it takes the sender of that reply for the new leader, as before etcd 3.3. */
       readonly mistake?: LogLine | undefined;
@@ -79,7 +79,7 @@ export const selectFacts = <Kind extends Fact["kind"]>(
   ...kinds: readonly Kind[]
 ): FactOf<Kind>[] => facts.filter((fact) => isKind(fact, ...kinds));
 
-/** Returns the leader that a fact shows to be in office, or null if it shows none. */
+/** Returns the leader that a fact shows to be in charge, or null if it shows none. */
 export function leaderOf(fact: Fact): string | null {
   if (fact.kind === "follows") return fact.leader;
   return fact.kind === "elected" ? fact.member : null;

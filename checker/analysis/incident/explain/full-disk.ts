@@ -14,7 +14,7 @@ import type { Fact } from "./facts.ts";
 export function listFullDiskExits(cause: Cause): Fact[] {
   if (cause.kind === "leaderExited") return [cause.exit].filter(isFullDiskExit);
   if (cause.kind !== "noQuorum") return [];
-  return cause.absences.map(({ evidence }) => evidence).filter(isFullDiskExit);
+  return cause.downtimes.map(({ evidence }) => evidence).filter(isFullDiskExit);
 }
 
 export function isFullDiskExit({ source: { line } }: Fact): boolean {

@@ -11,9 +11,9 @@ import { isMemberId } from "#checker/analysis/logs/history/identifiers.ts";
 import { processOf } from "#checker/analysis/logs/history/settings.ts";
 import { guessElectionMs, type TimerOptions } from "#checker/analysis/logs/history/timers.ts";
 import { listLoggedVoters } from "#checker/analysis/logs/history/voter-lists.ts";
-import { findAbsences, isLateMessage, type Absence } from "./absences.ts";
+import { findDowntimes, isLateMessage, type Downtime } from "./downtimes.ts";
 import { findLastByTime, leaderOf, sliceByTime, type Fact, type FactOf } from "./facts.ts";
-import { findEndOfHolesMs, findHoles, type Hole } from "./holes.ts";
+import { findEndOfGapsMs, findLogGaps, type LogGap } from "./log-gaps.ts";
 import { readFacts } from "./read-facts.ts";
 
 export interface Logs {
@@ -23,8 +23,8 @@ export interface Logs {
   readonly facts: readonly Fact[];
   readonly listFacts: <Kind extends Fact["kind"]>(kind: Kind) => readonly FactOf<Kind>[];
   readonly listFactsOf: (member: string) => readonly Fact[];
-  readonly absences: readonly Absence[];
-  readonly holes: readonly Hole[];
+  readonly downtimes: readonly Downtime[];
+  readonly logGaps: readonly LogGap[];
   readonly nameOf: (id: string) => string;
   /** Returns the IDs of the voters at a time, or null if no log lists them, or the last list is outdated. */
   readonly listVoters: (timeMs: number) => readonly string[] | null;
@@ -42,12 +42,12 @@ export function prepareLogs(history: LogHistory, options: TimerOptions = {}): Lo
 
   const timeoutMsOf = createTimeoutLookup(history, options);
   const logged = readFacts(history.members, order.all, nameOf);
-  const absences = findAbsences(logged);
-  const facts = logged.filter((fact) => !isLateMessage(fact, absences, timeoutMsOf(fact)));
+  const downtimes = findDowntimes(logged);
+  const facts = logged.filter((fact) => !isLateMessage(fact, downtimes, timeoutMsOf(fact)));
   const byKind = Map.groupBy(facts, ({ kind }) => kind);
   const byMember = Map.groupBy(facts, ({ member }) => member);
-  const holes = findHoles(history, order);
-  const voterLists = collectVoterLists(history, order, holes);
+  const logGaps = findLogGaps(history, order);
+  const voterLists = collectVoterLists(history, order, logGaps);
   const listVoters = createVoterLookup(voterLists, facts, nameOf);
   const isLastListOutdated = voterLists.length > 0 && listVoters(Infinity) === null;
   return {
@@ -56,8 +56,8 @@ export function prepareLogs(history: LogHistory, options: TimerOptions = {}): Lo
     facts,
     listFacts: ((kind) => byKind.get(kind) ?? []) as Logs["listFacts"],
     listFactsOf: (member) => byMember.get(member) ?? [],
-    absences: findAbsences(facts),
-    holes,
+    downtimes: findDowntimes(facts),
+    logGaps,
     nameOf,
     listVoters,
     clusterSize: resolveClusterSize(history, isLastListOutdated),
@@ -145,13 +145,13 @@ function createVoterLookup(
 
 /**
  * If one request of a campaign is lost from the log, three voters look like two, and a single member seems
- * to take the quorum. So a campaign can shorten the list only after a removal, and one beside a hole
+ * to take the quorum. So a campaign can shorten the list only after a removal, and one beside a gap
  * cannot give the first list.
  */
 function collectVoterLists(
   { members }: LogHistory,
   order: CausallyOrderedEvents,
-  holes: readonly Hole[],
+  logGaps: readonly LogGap[],
 ) {
   const byLine = new Map(members.flatMap((member) => [...listLoggedVoters(member)]));
   const lists: VoterList[] = [];
@@ -165,8 +165,8 @@ function collectVoterLists(
     const voters = byLine.get(line);
     if (voters === undefined) continue;
     if (line.parsed.kind === "sentVoteRequest") {
-      const endOfHolesMs = findEndOfHolesMs(holes, member.name, timeMs + listDelayMs);
-      const mayLackVoter = lists.length === 0 && endOfHolesMs > timeMs - listDelayMs;
+      const endOfGapsMs = findEndOfGapsMs(logGaps, member.name, timeMs + listDelayMs);
+      const mayLackVoter = lists.length === 0 && endOfGapsMs > timeMs - listDelayMs;
       if (voters.length < minLength || mayLackVoter) continue;
     }
     lists.push({ timeMs, voters });

@@ -7,7 +7,7 @@ import { uniqBy } from "es-toolkit";
 
 import { overlaps, sliceByTime, type FactOf } from "./facts.ts";
 import { leaveNoQuorum, type Logs } from "./logs.ts";
-import { findLeadInMs, measureOutage, outageEndTimeouts, type Outage } from "./outage.ts";
+import { findEarliestFaultMs, measureOutage, outageEndTimeouts, type Outage } from "./outage.ts";
 
 type Stall = FactOf<"stalled">;
 
@@ -23,7 +23,7 @@ export function findLongerStalls(explained: Outage, all: readonly Outage[], logs
   const minMs = length.ms + outageEndTimeouts * explained.timeoutMs;
   const stalls = logs.listFacts("stalled").filter(({ durationMs }) => durationMs > minMs);
   const hasOutage = (stall: Stall) =>
-    all.some((outage) => overlaps(stall, findLeadInMs(outage), outage.last.timeMs));
+    all.some((outage) => overlaps(stall, findEarliestFaultMs(outage), outage.last.timeMs));
 
   for (const stall of stalls.toSorted((a, b) => b.durationMs - a.durationMs)) {
     const together = listSimultaneous(stall, stalls, minMs);

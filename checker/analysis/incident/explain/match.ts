@@ -1,20 +1,20 @@
 /**
  * Searches the model for an execution that prints the same election lines as an outage.
  *
- * The search (see reproduction/) works on an *episode*, a run of lines with quiet before and after it.
+ * The search (see reproduction/) works on a *segment*, a run of lines with quiet before and after it.
  * It needs a release and timers. Where the logs do not state those, several are tried in turn.
  */
 
 import type { Limits } from "#checker/core/explore/limits.ts";
 import {
   beginBeforeRestart,
-  listEpisodeLines,
+  listSegmentLines,
   minTraceMembers,
-  truncateEpisode,
-  type LogEpisode,
-} from "#checker/analysis/incident/reproduction/episodes.ts";
-import { reproduceEpisode } from "#checker/analysis/incident/reproduction/reproduce.ts";
-import { splitIntoEpisodes } from "#checker/analysis/incident/reproduction/split-episodes.ts";
+  truncateSegment,
+  type LogSegment,
+} from "#checker/analysis/incident/reproduction/segments.ts";
+import { reproduceSegment } from "#checker/analysis/incident/reproduction/reproduce.ts";
+import { splitIntoSegments } from "#checker/analysis/incident/reproduction/split-segments.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { maxClusterSize } from "#traces/format/model-schema.ts";
 import type { LogLine } from "#checker/analysis/logs/history/history.ts";
@@ -28,7 +28,7 @@ import type { Settings } from "./settings.ts";
 export interface Match {
   readonly kind: "found";
   readonly trace: Trace;
-  readonly episode: LogEpisode;
+  readonly segment: LogSegment;
   readonly model: Model;
 }
 
@@ -52,26 +52,26 @@ export async function matchOutage(
   logs: Logs,
   limits: Limits,
 ): Promise<MatchResult> {
-  const episode = selectEpisode(outage, logs);
-  if (episode === undefined) return { kind: "notSought" };
-  const size = episode.members.length;
+  const segment = selectSegment(outage, logs);
+  if (segment === undefined) return { kind: "notSought" };
+  const size = segment.members.length;
   if (size < minTraceMembers || size > maxClusterSize) return { kind: "unsupportedSize" };
 
   const [likeliest, ...others] = listModels(settings);
-  const first = await reproduceEpisode(episode, likeliest, limits.withinStates(maxStates.first));
-  if (first.trace !== null) return { kind: "found", trace: first.trace, episode, model: likeliest };
+  const first = await reproduceSegment(segment, likeliest, limits.withinStates(maxStates.first));
+  if (first.trace !== null) return { kind: "found", trace: first.trace, segment, model: likeliest };
 
-  const attempts = others.map((model) => ({ lines: episode, model }));
-  const longer = beginBeforeRestart(episode);
+  const attempts = others.map((model) => ({ lines: segment, model }));
+  const longer = beginBeforeRestart(segment);
   if (longer) attempts.unshift({ lines: longer, model: likeliest });
   for (const { lines, model } of attempts) {
-    const { trace } = await reproduceEpisode(lines, model, limits.withinStates(maxStates.others));
-    if (trace !== null) return { kind: "found", trace, episode, model };
+    const { trace } = await reproduceSegment(lines, model, limits.withinStates(maxStates.others));
+    if (trace !== null) return { kind: "found", trace, segment, model };
   }
   if (limits.isReached()) return { kind: "stopped" };
 
   const { lines, matchedLines, blockingLine } = first.match;
-  const blocking = listEpisodeLines(episode).find(({ line }) => line.location === blockingLine);
+  const blocking = listSegmentLines(segment).find(({ line }) => line.location === blockingLine);
   return { kind: "notFound", lines, matchedLines, blockingLine: blocking?.line };
 }
 
@@ -84,8 +84,8 @@ export function indexSteps({ history }: Trace): (line: SourceLocation) => number
 /** A longer outage only repeats itself, and would exhaust the search. */
 const maxCampaigns = 30;
 
-/** Returns the episode of an outage's last election, without what follows the recovery. */
-function selectEpisode(outage: Outage, logs: Logs): LogEpisode | undefined {
+/** Returns the segment of an outage's last election, without what follows the recovery. */
+function selectSegment(outage: Outage, logs: Logs): LogSegment | undefined {
   const { facts, timeoutMs } = outage;
   const elections = selectFacts(
     facts,
@@ -96,24 +96,24 @@ function selectEpisode(outage: Outage, logs: Logs): LogEpisode | undefined {
     "enteredTerm",
   );
   const anchor = (elections[maxCampaigns] ?? elections.at(-1))?.source.line;
-  const episode = splitIntoEpisodes({ ...logs, electionMs: timeoutMs }).find((each) =>
-    listEpisodeLines(each).some(({ line }) => line === anchor),
+  const segment = splitIntoSegments({ ...logs, electionMs: timeoutMs }).find((each) =>
+    listSegmentLines(each).some(({ line }) => line === anchor),
   );
-  return episode && dropAftermath(episode, outage, logs);
+  return segment && dropAftermath(segment, outage, logs);
 }
 
 /** A leader that was cut off goes on campaigning, and its old messages arrive when the network heals. */
 function dropAftermath(
-  episode: LogEpisode,
+  segment: LogSegment,
   { facts, last, timeoutMs }: Outage,
   logs: Logs,
-): LogEpisode {
-  const lines = listEpisodeLines(episode);
+): LogSegment {
+  const lines = listSegmentLines(segment);
   const timeOf = ({ position }: { position: number }) => logs.order.all[position]!.timeMs;
   const isAfterPause = (i: number) =>
     i > 0 && timeOf(lines[i]!) - timeOf(lines[i - 1]!) > timeoutMs / 4;
   const end = selectFacts(facts, "campaign", "preCampaign")[maxCampaigns] ?? last;
   const endMs = end.timeMs + 2 * (end.source.line.timestamp?.resolutionMs ?? 0);
   const firstDropped = lines.find((line, i) => timeOf(line) > endMs && isAfterPause(i));
-  return firstDropped === undefined ? episode : truncateEpisode(episode, firstDropped.position);
+  return firstDropped === undefined ? segment : truncateSegment(segment, firstDropped.position);
 }

@@ -11,8 +11,8 @@
 
 import { sortBy } from "es-toolkit";
 
-import { listExits } from "./absences.ts";
-import { listDeaths } from "./deaths.ts";
+import { listExits } from "./downtimes.ts";
+import { listCrashes } from "./crashes.ts";
 import {
   findLastByTime,
   isKind,
@@ -31,7 +31,7 @@ import {
   maxQuietTimeouts,
   measureLoggedMs,
   outageEndTimeouts,
-  wasAtWork,
+  wasLeaderHealthy,
   type Outage,
   type Span,
 } from "./outage.ts";
@@ -47,14 +47,16 @@ export function findMemberOutages(ofCluster: readonly Outage[], logs: Logs): Out
     .flatMap(({ name }) => findSpans(logs.listFactsOf(name), initialLeader, logs))
     .filter((span) => !isPartOfAny(span, periods, logs))
     .map((span) => toOutage(span, logs))
-    .filter((outage) => isWorthTelling(outage, logs))
+    .filter((outage) => isWorthReporting(outage, logs))
     .filter((outage) =>
-      outlastsElection(outage, stableElections) ? outage.isOngoing : !wasLeaderAtWork(outage, logs),
+      outlastsElection(outage, stableElections)
+        ? outage.isOngoing
+        : !hadHealthyLeader(outage, logs),
     );
   return joinSimultaneous(ofOneMember, logs).map((outage) => widenIfLeaderStalled(outage, logs));
 }
 
-/** A leader that is paused logs no loss of office, but serves nobody. So it counts among those without a leader. */
+/** A leader that is paused logs no loss of leadership, but serves nobody. So it counts among those without a leader. */
 function widenIfLeaderStalled(outage: Outage, logs: Logs): Outage {
   const { trigger, last, formerLeader, members, timeoutMs } = outage;
   if (formerLeader === null || members.includes(formerLeader) || leaderOf(last) === null)
@@ -69,8 +71,8 @@ function widenIfLeaderStalled(outage: Outage, logs: Logs): Outage {
   if (stallOfLeader === undefined) return outage;
 
   const gone = [
-    ...listExits(logs.absences, trigger.timeMs, last.timeMs),
-    ...listDeaths(trigger.timeMs, last.timeMs, logs),
+    ...listExits(logs.downtimes, trigger.timeMs, last.timeMs),
+    ...listCrashes(trigger.timeMs, last.timeMs, logs),
   ];
   const away = [...members, formerLeader, ...gone.map(({ member }) => member)];
   return leaveNoQuorum(away, trigger.timeMs, logs)
@@ -170,7 +172,7 @@ function toOutage(span: Span, logs: Logs): Outage {
 }
 
 /** Every member lacks a leader for a moment when it starts, or is late to hear of an election. */
-function isWorthTelling(outage: Outage, logs: Logs): boolean {
+function isWorthReporting(outage: Outage, logs: Logs): boolean {
   const { trigger, last, facts, formerLeader, timeoutMs } = outage;
   if (trigger.kind === "started" && measureLoggedMs(outage) < outageEndTimeouts * timeoutMs)
     return false;
@@ -197,11 +199,11 @@ function outlastsElection(outage: Outage, stableElections: readonly Fact[]): boo
 }
 
 /** Tests whether the others had a leader until a reply deposed it. */
-function wasLeaderAtWork({ trigger }: Outage, logs: Logs): boolean {
+function hadHealthyLeader({ trigger }: Outage, logs: Logs): boolean {
   const next = sliceByTime(logs.facts, trigger.timeMs).find(
     (fact) => fact !== trigger && isKind(fact, "deposed", "elected"),
   );
-  return next?.kind === "deposed" && wasAtWork(next, trigger.timeMs, logs);
+  return next?.kind === "deposed" && wasLeaderHealthy(next, trigger.timeMs, logs);
 }
 
 const termOf = (fact: Fact): number => ("term" in fact ? fact.term : 0);

@@ -49,7 +49,7 @@ function wouldOneMoreVoterHelp(cause: Cause, voters: number): boolean {
   switch (cause.kind) {
     // With exactly half of the voters down, one more voter would have completed the same quorum.
     case "noQuorum":
-      return 2 * cause.absences.length === voters;
+      return 2 * cause.downtimes.length === voters;
     // With two voters, there is no leader for as long as either is away.
     case "leaderHeardNoQuorum":
     case "leaderExited":

@@ -3,7 +3,7 @@
  * there is little to choose. Otherwise each further model differs from the first in one guess.
  */
 
-import type { EpisodeModel } from "#checker/analysis/incident/reproduction/reproduce.ts";
+import type { SegmentModel } from "#checker/analysis/incident/reproduction/reproduce.ts";
 import { newestRelease } from "#model/cluster/variants/releases.ts";
 import { etcdVariants, type RaftVariant } from "#model/cluster/variants/variants.ts";
 import type { MemberRuleOverrides } from "#model/raft/rules.ts";
@@ -13,7 +13,7 @@ import type { ResolvedTimers } from "#checker/analysis/logs/history/timers.ts";
 import { selectVariantForEtcdVersion } from "#checker/analysis/logs/history/versions.ts";
 import { listStatedVersions, type Settings } from "./settings.ts";
 
-export interface Model extends EpisodeModel {
+export interface Model extends SegmentModel {
   readonly server: ServerOptions;
   readonly timers: ResolvedTimers;
 }

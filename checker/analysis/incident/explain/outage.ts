@@ -8,8 +8,8 @@
 import { sortBy } from "es-toolkit";
 
 import { processOf } from "#checker/analysis/logs/history/settings.ts";
-import { selectAbsences, type Absence } from "./absences.ts";
-import { listDeaths } from "./deaths.ts";
+import { selectDowntimes, type Downtime } from "./downtimes.ts";
+import { listCrashes } from "./crashes.ts";
 import {
   isKind,
   leaderOf,
@@ -44,8 +44,8 @@ export interface Outage extends Span {
   readonly stallOfLeader?: FactOf<"stalled">;
   /** Whether no later fact shows its end. */
   readonly isOngoing: boolean;
-  /** If a hole has made `last` an earlier fact, the one that ends the outage if the hole hides nothing. */
-  readonly lastBeyondHole?: Fact;
+  /** If a gap has made `last` an earlier fact, the one that ends the outage if the gap hides nothing. */
+  readonly lastBeyondGap?: Fact;
   readonly timeoutMs: number;
 }
 
@@ -56,7 +56,7 @@ export const maxQuietTimeouts = 3;
 export const outageEndTimeouts = 2;
 
 /** Returns the earliest time at which a fault can have caused the outage. */
-export const findLeadInMs = ({ trigger, timeoutMs }: Outage): number =>
+export const findEarliestFaultMs = ({ trigger, timeoutMs }: Outage): number =>
   trigger.timeMs - maxQuietTimeouts * timeoutMs;
 
 export const listFactsIn = ({ first, last }: Span, logs: Logs): Fact[] =>
@@ -74,8 +74,8 @@ export function findInitialLeader({ order, nameOf, listFacts }: Logs): string | 
   return id === null ? null : nameOf(id);
 }
 
-/** Returns the campaign of the successor if a span is no more than a handover that has succeeded. */
-export function findHandover(span: Span, logs: Logs): Fact | null {
+/** Returns the campaign of the successor if a span is no more than a leadership transfer that has succeeded. */
+export function findCompletedTransfer(span: Span, logs: Logs): Fact | null {
   const [campaign, ...others] = selectFacts(listFactsIn(span, logs), "campaign", "preCampaign");
   const hasSucceeded = others.length === 0 && leaderOf(span.last) === campaign?.member;
   return hasSucceeded && campaign.by === "transfer" ? campaign : null;
@@ -90,9 +90,13 @@ export const listStalls = (startMs: number, endMs: number, logs: Logs): FactOf<"
     );
 
 /** Tests whether a reply has deposed a leader that reports no stall since a time. */
-export const wasAtWork = (deposal: FactOf<"deposed">, sinceMs: number, logs: Logs): boolean =>
-  deposal.isReply &&
-  listStalls(sinceMs, deposal.timeMs, logs).every(({ member }) => member !== deposal.member);
+export const wasLeaderHealthy = (
+  stepDown: FactOf<"deposed">,
+  sinceMs: number,
+  logs: Logs,
+): boolean =>
+  stepDown.isReply &&
+  listStalls(sinceMs, stepDown.timeMs, logs).every(({ member }) => member !== stepDown.member);
 
 export const measureLoggedMs = ({ trigger, last }: Span): number => last.timeMs - trigger.timeMs;
 
@@ -109,30 +113,30 @@ export function beganWithTimeout({ trigger, facts }: Outage): boolean {
 
 /**
  * If a majority dies at once, no survivor may be left to campaign, and the outage first shows in a start.
- * Returns the absences that had by then left no quorum for a timeout or more, in the order of their lines.
+ * Returns the downtimes that had by then left no quorum for a timeout or more, in the order of their lines.
  */
 export function findSilentLossOfQuorum(
   { trigger, facts, timeoutMs }: Outage,
   logs: Logs,
-): Absence[] {
+): Downtime[] {
   if (trigger.kind !== "started") return [];
-  // One follower's start proves no outage, so it is not the trigger. But it ends one of the absences.
+  // One follower's start proves no outage, so it is not the trigger. But it ends one of the downtimes.
   const starts = selectFacts(sliceByTime(facts, 0, trigger.timeMs), "started");
   const losses = starts.map(({ timeMs }) => listAbsentMajority(timeMs - timeoutMs, timeMs, logs));
-  return losses.find((absences) => absences.length > 0) ?? [];
+  return losses.find((downtimes) => downtimes.length > 0) ?? [];
 }
 
-/** Lists the first absences that left no quorum from `startMs` to `endMs`. It is empty if there was one. */
-function listAbsentMajority(startMs: number, endMs: number, logs: Logs): Absence[] {
-  const deaths = listDeaths(startMs, endMs, logs);
+/** Lists the first downtimes that left no quorum from `startMs` to `endMs`. It is empty if there was one. */
+function listAbsentMajority(startMs: number, endMs: number, logs: Logs): Downtime[] {
+  const crashes = listCrashes(startMs, endMs, logs);
   // After an exit, a member may have run again without a log.
-  const exits = selectAbsences(logs.absences, startMs, endMs).filter(
+  const exits = selectDowntimes(logs.downtimes, startMs, endMs).filter(
     ({ member, evidence }) =>
       isKind(evidence, "exited", "failed") &&
       sliceByTime(logs.listFactsOf(member), endMs)[0]?.kind === "started",
   );
 
-  const gone = sortBy([...deaths, ...exits], [({ evidence }) => evidence.timeMs]);
+  const gone = sortBy([...crashes, ...exits], [({ evidence }) => evidence.timeMs]);
   const members = gone.map(({ member }) => member);
   const last = members.findIndex((_, i) => leaveNoQuorum(members.slice(0, i + 1), endMs, logs));
   return gone.slice(0, last + 1);
@@ -157,13 +161,14 @@ export function measureOutage(outage: Outage, logs: Logs): Length | null {
   const { trigger, last, isClusterWide, timeoutMs } = outage;
   // A leader that is deposed may have been replaced long before, unless the other logs rule that out.
   // Only the log of the member that deposed it shows what led to the higher term.
-  const beganWithDeposal =
+  const beganWithForcedStepDown =
     trigger.kind === "deposed" &&
     isClusterWide &&
     logs.listFactsOf(trigger.from).some((fact) => "term" in fact && fact.term === trigger.term) &&
-    wasAtWork(trigger, trigger.timeMs - timeoutMs, logs);
+    wasLeaderHealthy(trigger, trigger.timeMs - timeoutMs, logs);
   const isExact =
-    (beganWithDeposal && leaderOf(last) !== null) || findHandover(outage, logs) !== null;
+    (beganWithForcedStepDown && leaderOf(last) !== null) ||
+    findCompletedTransfer(outage, logs) !== null;
 
   if (isExact && hasClockJump(outage)) return null;
 

@@ -100,24 +100,25 @@ const maxProbeGapMs = 11_000;
 function dropOutdatedProbes(ofProcess: readonly Fact[]): Fact[] {
   const links = new Map<
     string,
-    { readonly connectedMs: number; doubtful: FactOf<"disconnected">[] }
+    { readonly connectedMs: number; unconfirmed: FactOf<"disconnected">[] }
   >();
   const outdated = new Set<Fact>();
   const confirmed = new Set<Fact>();
   for (const fact of ofProcess) {
-    if (fact.kind === "connected") links.set(fact.peer, { connectedMs: fact.timeMs, doubtful: [] });
+    if (fact.kind === "connected")
+      links.set(fact.peer, { connectedMs: fact.timeMs, unconfirmed: [] });
     if (fact.kind !== "disconnected") continue;
     const link = links.get(fact.peer);
     if (link === undefined) continue;
 
-    const previousMs = link.doubtful.at(-1)?.timeMs ?? fact.timeMs;
-    if (fact.timeMs - previousMs > maxProbeGapMs) link.doubtful = [];
+    const previousMs = link.unconfirmed.at(-1)?.timeMs ?? fact.timeMs;
+    if (fact.timeMs - previousMs > maxProbeGapMs) link.unconfirmed = [];
     if (fact.isProbe && fact.timeMs - link.connectedMs < maxProbeAgeMs) {
-      link.doubtful.push(fact);
+      link.unconfirmed.push(fact);
       outdated.add(fact);
       continue;
     }
-    if (fact.isProbe) for (const probe of link.doubtful) confirmed.add(probe);
+    if (fact.isProbe) for (const probe of link.unconfirmed) confirmed.add(probe);
     links.delete(fact.peer);
   }
   return ofProcess.flatMap((fact) => {

@@ -24,7 +24,7 @@ import { readReceipt } from "#checker/analysis/logs/history/message-edges.ts";
 import { processOf } from "#checker/analysis/logs/history/settings.ts";
 import { selectFacts, sliceByTime } from "./facts.ts";
 import type { Logs } from "./logs.ts";
-import { findLeadInMs, listStalls, type Outage } from "./outage.ts";
+import { findEarliestFaultMs, listStalls, type Outage } from "./outage.ts";
 
 export interface SlowRoundTrips {
   /** The round trips that took longer than the limit. There are at least two. */
@@ -58,7 +58,7 @@ export function findSlowRoundTrips(
   logs: Logs,
   limitMs = outage.timeoutMs,
 ): SlowRoundTrips | null {
-  const [startMs, endMs] = [findLeadInMs(outage), outage.last.timeMs];
+  const [startMs, endMs] = [findEarliestFaultMs(outage), outage.last.timeMs];
   const events = sliceByTime(logs.order.all, startMs, endMs).filter(isTimed);
   const roundTrips = pairDeliveries(listDeliveries(events)).filter(({ ms }) => ms > limitMs);
   if (!areRepeated(roundTrips)) return null;

@@ -115,7 +115,7 @@ export function findUnsentRejections(
   nameOf: NameOf,
 ): LogViolation[] {
   const leadersByTerm = Map.groupBy(leaders, ({ term }) => term);
-  const answers = Map.groupBy(lines, ({ line: { parsed } }) => {
+  const responses = Map.groupBy(lines, ({ line: { parsed } }) => {
     if (parsed.kind !== "castVote" && parsed.kind !== "rejectedVote") return null;
     const { type, node: voter, from: candidate, term } = parsed.fields;
     return type === "MsgVote" ? `${voter} ${candidate} ${term}` : null;
@@ -125,7 +125,7 @@ export function findUnsentRejections(
     const { parsed } = received.line;
     if (parsed.kind !== "receivedVoteRejection" || parsed.fields.type !== "MsgVoteResp") return [];
     const { node: candidate, from: voter, term } = parsed.fields;
-    const sent = answers.get(`${voter} ${candidate} ${term}`);
+    const sent = responses.get(`${voter} ${candidate} ${term}`);
     if (sent === undefined || sent.some(({ line }) => line.parsed.kind !== "castVote")) return [];
     // A voter that has granted a request rejects a copy of it once it follows another leader. That
     // line may be missing.

@@ -35,29 +35,29 @@ interface InvariantFindings {
   /** The violations that the logs prove. There are none for a healthy cluster. */
   readonly violations: LogViolation[];
   /** Describes the first conflict that is undecided, without a final period. It is null if none is. */
-  readonly doubt: string | null;
+  readonly unknownReason: string | null;
 }
 
 /** Raft promises nothing across a restore or a new bootstrap, but a history ends at the first of those. */
 export function findInvariantViolationsInLogs(history: LogHistory): InvariantFindings {
   const conflicts = findConflicts(history, false);
-  if (conflicts.length === 0) return { violations: [], doubt: null };
+  if (conflicts.length === 0) return { violations: [], unknownReason: null };
 
   const findExplanation = createExplanationFinder(conflicts, history);
   const violations = findConflicts(history, true).filter((each) => findExplanation(each) === null);
-  const doubtful = conflicts.find(
+  const unconfirmed = conflicts.find(
     (each) => violations.length === 0 || findExplanation(each) !== null,
   );
-  if (doubtful === undefined) return { violations, doubt: null };
+  if (unconfirmed === undefined) return { violations, unknownReason: null };
 
-  const places = doubtful.lines
+  const places = unconfirmed.lines
     .map(({ line: { location } }) => `${location.file}:${location.line}`)
     .join(" and ");
   const explanation =
-    findExplanation(doubtful) ??
+    findExplanation(unconfirmed) ??
     "a step that never reached the disk would explain that, if lines are missing after it or the clocks differ. Give the whole log of every member";
-  const doubt = `${doubtful.check} is undecided: ${places} conflict, but ${explanation}`;
-  return { violations, doubt };
+  const unknownReason = `${unconfirmed.check} is undecided: ${places} conflict, but ${explanation}`;
+  return { violations, unknownReason };
 }
 
 function findConflicts(history: LogHistory, mayLackLines: boolean): LogViolation[] {

@@ -39,8 +39,8 @@ export function findUnpersistedLines(history: LogHistory, mayLackLines: boolean)
     const byTerm = Map.groupBy(member.raft, readNewTerm);
     const witnesses = receipts.filter(showsTermOfSender).filter(({ line }) => {
       // A voter gets each request once, so no later process can have answered the same one.
-      const isAnswer = provesPersistence(line) && edges.has(line);
-      return !mayLackLines || isAnswer || !isBetween(line, member.raft.at(-1));
+      const isResponse = provesPersistence(line) && edges.has(line);
+      return !mayLackLines || isResponse || !isBetween(line, member.raft.at(-1));
     });
     const witnessed = new Set(
       witnesses.flatMap(({ line, type, term }) => {

@@ -38,12 +38,12 @@ export function validateLogs(history: LogHistory): LogValidationReport {
       "the logs do not contain any Raft lines about terms, votes or leaders, so there is nothing to validate. " +
         "Provide info-level logs that include a restart or an election.",
     );
-  const { violations, doubt } = findInvariantViolationsInLogs(history);
+  const { violations, unknownReason } = findInvariantViolationsInLogs(history);
   const notes = compact([
     reset && describeStop(reset),
     ...skipped.filter(({ mayBeLog }) => mayBeLog).map(({ file, reason }) => `${file}: ${reason}`),
     ...sources.flatMap(({ file, warnings }) => warnings.map((text) => `${file}: ${text}`)),
-    doubt,
+    unknownReason,
   ]);
   const withoutViolation = notes.length > 0 ? "unknown" : "consistent";
   return {
@@ -68,5 +68,5 @@ export function validateLogs(history: LogHistory): LogValidationReport {
 
 function describeStop(reset: Reset): string {
   const { file, line } = reset.line.location;
-  return `the check stopped at ${file}:${line}, where ${describeReset(reset)}. Raft promises nothing across that. To check the later lines, give only those`;
+  return `the check stopped at ${file}:${line}, where ${describeReset(reset)}. Raft's guarantees do not hold across such a restart. To check the later lines, give only those`;
 }

@@ -1,5 +1,5 @@
 /**
- * Checks the remedies as an ordinary comparison. Each is a question such as:
+ * Checks the mitigations as an ordinary comparison. Each is a question such as:
  *
  *     check etcd-3.4+prevote --scenario scenario.json --property EventuallyStableLeader,ElectionRounds,…
  */
@@ -15,15 +15,15 @@ import { toScenarioFile } from "#traces/format/scenario-file.ts";
 
 /** @param outageMs - The real outage's length, if it is known. The chance of so long a one is estimated. */
 export function checkMitigations(
-  remedies: readonly Mitigation[],
+  mitigations: readonly Mitigation[],
   outageMs: number | null,
   execute: Executor,
 ): Promise<CheckedMitigation[]> {
-  const checks = remedies.map(async (remedy) => {
-    const { results } = await runCheck(planCheck(askAbout(remedy, outageMs)), execute);
+  const checks = mitigations.map(async (mitigation) => {
+    const { results } = await runCheck(planCheck(createRequest(mitigation, outageMs)), execute);
     const findResult = (name: string) => results.find(({ property }) => property === name);
     return {
-      ...remedy,
+      ...mitigation,
       stableLeader: findResult("EventuallyStableLeader")!,
       rounds: findResult("ElectionRounds"),
       safety: results.filter(isAboutSafety),
@@ -36,20 +36,20 @@ export function checkMitigations(
 }
 
 /** The rows whose state spaces are drawn. The others change only the timing, or start elsewhere. */
-const drawnRemedies: readonly Mitigation["id"][] = ["none", "upgrade", "prevote"];
+const drawnMitigations: readonly Mitigation["id"][] = ["none", "upgrade", "prevote"];
 
 /** The table shows tenths of a second, for which a quarter of the usual simulation is enough. */
 const simulationEffort = 1 / 4;
 
-function askAbout(remedy: Mitigation, outageMs: number | null): CheckRequest {
-  const { id, label, variant, scenario } = remedy;
-  const properties = ["EventuallyStableLeader", ...listFurtherProperties(remedy, outageMs)];
-  const question = createCheckRequest(variant, { scenario: toScenarioFile(scenario), properties });
+function createRequest(mitigation: Mitigation, outageMs: number | null): CheckRequest {
+  const { id, label, variant, scenario } = mitigation;
+  const properties = ["EventuallyStableLeader", ...listFurtherProperties(mitigation, outageMs)];
+  const request = createCheckRequest(variant, { scenario: toScenarioFile(scenario), properties });
 
   // The executor's deadline covers the whole table, so no task has a time limit of its own.
-  const options = { ...question.options, maxSeconds: Infinity };
+  const options = { ...request.options, maxSeconds: Infinity };
   if (properties.includes("RecoveryTime")) options.effort = simulationEffort;
-  return { ...question, options, label, isCompared: drawnRemedies.includes(id) };
+  return { ...request, options, label, isCompared: drawnMitigations.includes(id) };
 }
 
 /** The slowest recovery needs the exact search, which takes minutes for more members. */

@@ -1,5 +1,5 @@
 /**
- * Lists the *remedies*: the changes that an operator could have made. Each is a model that starts in the
+ * Lists the *mitigations*: the changes that an operator could have made. Each is a model that starts in the
  * state in which the outage began:
  *
  *     etcd 3.1.4, as it was
@@ -18,10 +18,10 @@ import { findVariant, type Model } from "#checker/analysis/incident/explain/mode
 import type { ExplainedOutage } from "#checker/analysis/incident/explain/outages.ts";
 import { findSlowRoundTrips } from "#checker/analysis/incident/explain/round-trips.ts";
 import {
-  dropEpisodeStart,
-  listEpisodeLines,
-  type EpisodeLine,
-} from "#checker/analysis/incident/reproduction/episodes.ts";
+  dropSegmentStart,
+  listSegmentLines,
+  type SegmentLine,
+} from "#checker/analysis/incident/reproduction/segments.ts";
 import { deriveScenario } from "#checker/analysis/incident/reproduction/reproduce.ts";
 import type { Mitigation } from "#checker/analysis/incident/types.ts";
 import { builtInScenarios } from "#model/cluster/scenarios/catalog.ts";
@@ -30,7 +30,7 @@ import { findBorrowedRules } from "#model/cluster/variants/borrowed-rules.ts";
 import { noNode } from "#model/raft/ids.ts";
 import { defaultElectionMs, defaultTickMs } from "#checker/analysis/logs/history/timers.ts";
 
-/** Lists the remedies that apply, after the cluster as it was. The list is empty if none does. */
+/** Lists the mitigations that apply, after the cluster as it was. The list is empty if none does. */
 export function listMitigations({ outage, settings, logs }: Analysis, match: Match): Mitigation[] {
   // In the model, all members tick alike.
   const heartbeats = new Set(settings.processes.flatMap((each) => each.settings.heartbeatMs ?? []));
@@ -43,19 +43,19 @@ export function listMitigations({ outage, settings, logs }: Analysis, match: Mat
   const label = settings.isVersionStated
     ? `${release}, as it was`
     : `${release} (assumed), unchanged`;
-  const remedies: Mitigation[] = [{ id: "none", label, variant, scenario }];
+  const mitigations: Mitigation[] = [{ id: "none", label, variant, scenario }];
 
   const hasLongTimers = scenario.tickMs * scenario.electionTick > defaultElectionMs;
   if (hasLongTimers && hasEqualTimers(scenario) && !needsLongTimers(outage, logs))
-    remedies.push({
+    mitigations.push({
       id: "timers",
       label: `${release} with default timers`,
       variant,
       scenario: { ...scenario, ...defaultTimers },
     });
   if (outage.cause.kind === "disruption" && !variant.rules.preVote)
-    remedies.push(...listPreVoteRemedies(match.model, scenario));
-  return remedies.length > 1 ? remedies : [];
+    mitigations.push(...listPreVoteMitigations(match.model, scenario));
+  return mitigations.length > 1 ? mitigations : [];
 }
 
 const defaultTimers = { tickMs: defaultTickMs, electionTick: defaultElectionMs / defaultTickMs };
@@ -80,16 +80,16 @@ const hasEqualTimers = ({ memberOverrides = {} }: Scenario): boolean =>
   Object.values(memberOverrides).every(({ electionTick }) => electionTick === undefined);
 
 /** PreVote must not get the credit for another change, so an upgrade that it needs has a row of its own. */
-function listPreVoteRemedies(
+function listPreVoteMitigations(
   { server, variant: original }: Model,
   scenario: Scenario,
 ): Mitigation[] {
-  const remedies: Mitigation[] = [];
+  const mitigations: Mitigation[] = [];
   // No server before 3.4 can enable PreVote. Only those releases word their logs as 3.1 does.
   const needsUpgrade = original.rules.wording === "3.1";
   const upgraded = needsUpgrade ? { ...server, version: "3.4", preVote: false } : server;
   if (needsUpgrade)
-    remedies.push({
+    mitigations.push({
       id: "upgrade",
       label: "etcd 3.4 without PreVote",
       variant: findVariant(upgraded),
@@ -98,15 +98,20 @@ function listPreVoteRemedies(
 
   // A member's overrides stay. They can only turn PreVote on, since the variant had it off.
   const variant = findVariant({ ...upgraded, preVote: true });
-  remedies.push({ id: "prevote", label: "PreVote, added as the outage began", variant, scenario });
+  mitigations.push({
+    id: "prevote",
+    label: "PreVote, added as the outage began",
+    variant,
+    scenario,
+  });
   if (hasEqualTimers(scenario))
-    remedies.push({
+    mitigations.push({
       id: "prevention",
       label: "PreVote, enabled all along",
       variant,
       scenario: startBeforeFault(scenario),
     });
-  return remedies;
+  return mitigations;
 }
 
 /** Returns a healthy cluster in which one member is cut off, may reboot, and returns. */
@@ -129,15 +134,15 @@ function findScenario(outage: ExplainedOutage, match: Match): Scenario | null {
  */
 function findStart(
   { first, formerLeader }: ExplainedOutage,
-  { trace, episode, model }: Match,
+  { trace, segment, model }: Match,
 ): Scenario | null {
   const findStep = indexSteps(trace);
   const firstStep = findStep(first.source.line.location);
   if (firstStep === undefined) return null;
 
-  const isKept = ({ line }: EpisodeLine) => (findStep(line.location) ?? Infinity) >= firstStep;
-  const { position } = listEpisodeLines(episode).find(isKept)!;
-  const scenario = deriveScenario(dropEpisodeStart(episode, position), model);
+  const isKept = ({ line }: SegmentLine) => (findStep(line.location) ?? Infinity) >= firstStep;
+  const { position } = listSegmentLines(segment).find(isKept)!;
+  const scenario = deriveScenario(dropSegmentStart(segment, position), model);
   if (findBorrowedRules({ variant: model.variant, scenario }) !== null) return null;
   const leader = scenario.cluster!.find(({ role }) => role === "leader");
   return leader?.name === formerLeader ? scenario : null;

@@ -147,8 +147,8 @@ function TrackView({ track, axis }: { track: Track; axis: Axis }) {
 /** Returns a text such as "9 election rounds, 3 step-downs, mn-0 becomes leader after 13.0 s". */
 function summarizeTrack(track: Track, recovery: ChartStep | undefined): string {
   const rounds = formatCountWithNoun(listStepsWith("campaign", track).length, "election round");
-  const resignations = [...listStepsWith("deposed", track), ...listStepsWith("lostQuorum", track)];
-  const stepDowns = formatCountWithNoun(resignations.length, "step-down");
+  const stepDownSteps = [...listStepsWith("deposed", track), ...listStepsWith("lostQuorum", track)];
+  const stepDowns = formatCountWithNoun(stepDownSteps.length, "step-down");
   if (recovery === undefined) return `${rounds}, ${stepDowns}`;
   const after = formatLength(track, recovery);
   return `${rounds}, ${stepDowns}, ${recovery.member} becomes leader after ${after}`;

@@ -27,9 +27,9 @@ export async function renderReportFiles(
   for (const [name, trace] of traces)
     files.set(`${name}.html`, await renderTracePage(trace, { links }));
 
-  const [asItWas] = incident.remedies;
-  if (asItWas !== undefined)
-    files.set(fileNames.scenario, serializeQuorateDocument(toScenarioFile(asItWas.scenario)));
+  const [unchanged] = incident.mitigations;
+  if (unchanged !== undefined)
+    files.set(fileNames.scenario, serializeQuorateDocument(toScenarioFile(unchanged.scenario)));
 
   return files.set(fileNames.page, await renderReportPage(incident, traces, directory));
 }

@@ -4,7 +4,7 @@ import { RecoveryPlot } from "#checker/model-check/check/figures/recovery-plot.t
 import { StateSpaces } from "#checker/model-check/check/figures/state-spaces.tsx";
 import type { MitigationRow } from "#checker/analysis/incident/schema.ts";
 import type { CheckedMitigation, Incident } from "#checker/analysis/incident/types.ts";
-import type { Chapter } from "#checker/analysis/incident/wording/story.ts";
+import type { Phase } from "#checker/analysis/incident/wording/phases.ts";
 import { CommandBlock } from "#traces/render/html/page-helpers.tsx";
 import { quoteForShell } from "#traces/util/shell.ts";
 import { TableHead } from "./parts.tsx";
@@ -18,7 +18,7 @@ export function Mitigations({
   incident: Incident;
   directory: string | null;
 }) {
-  const { report, remedies } = incident;
+  const { report, mitigations } = incident;
   if (report.remedies === null) return null;
   const { rows, safety, chance, warning, checked, assumed } = report.remedies;
   const { length } = report.outages[report.explained!]!;
@@ -30,14 +30,17 @@ export function Mitigations({
       <section>
         <table class="verdicts">
           <TableHead
-            titles={["What would have helped", "Worst case", "Mean outage", "99% within"]}
+            titles={["What would have helped", "Worst case", "Mean outage", "99th percentile"]}
           />
           <tbody>{rows.map((row) => renderRow(row, directory !== null))}</tbody>
         </table>
+        {directory !== null && rows.some(({ verdict }) => verdict === "violated") && (
+          <p>Click on a livelock to step through its counterexample.</p>
+        )}
         {warning !== null && <p>{warning}</p>}
         {chance !== null && <p>{chance}</p>}
         {safety === "violated" && directory !== null && (
-          <a href={`${traceNames.unsafe}.html`}>The violation of safety</a>
+          <a href={`${traceNames.unsafe}.html`}>Counterexample: the safety violation</a>
         )}
         <p class="bounds">{`Checked: ${checked.join(" ")}`}</p>
         <p class="bounds">{`Assumed: ${assumed.join(" ")}`}</p>
@@ -51,7 +54,7 @@ export function Mitigations({
           </p>
         )}
       </section>
-      <RecoveryPlot rows={remedies} mark={mark} />
+      <RecoveryPlot rows={mitigations} mark={mark} />
     </div>
   );
 }
@@ -78,13 +81,13 @@ const renderRow = (
 );
 
 interface StateSpacesProps {
-  readonly remedies: readonly CheckedMitigation[];
-  /** The loops of the story keep their numbers in the pictures. */
-  readonly chapters: readonly Chapter[];
+  readonly mitigations: readonly CheckedMitigation[];
+  /** The loops of the timeline keep their numbers in the pictures. */
+  readonly phases: readonly Phase[];
 }
 
-export function MitigationStateSpaces({ remedies, chapters }: StateSpacesProps) {
-  const rows = remedies.flatMap(({ id, label, stableLeader: { picture } }) => {
+export function MitigationStateSpaces({ mitigations, phases }: StateSpacesProps) {
+  const rows = mitigations.flatMap(({ id, label, stableLeader: { picture } }) => {
     if (picture === undefined) return [];
     const loops = picture.stateSpace.loops.map((loop, i) => ({
       ...loop,
@@ -92,5 +95,5 @@ export function MitigationStateSpaces({ remedies, chapters }: StateSpacesProps) 
     }));
     return { label, stateSpace: { ...picture.stateSpace, loops } };
   });
-  return <StateSpaces rows={rows} namedLoops={chapters.flatMap(({ loop }) => loop ?? [])} />;
+  return <StateSpaces rows={rows} namedLoops={phases.flatMap(({ loop }) => loop ?? [])} />;
 }

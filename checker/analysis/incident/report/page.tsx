@@ -9,7 +9,7 @@ import {
   listCauses,
   listNumberedOutages,
 } from "#checker/analysis/incident/wording/explanation.ts";
-import { tellStory } from "#checker/analysis/incident/wording/story.ts";
+import { listPhases } from "#checker/analysis/incident/wording/phases.ts";
 import { recoveryGuideLink } from "#checker/analysis/incident/wording/unexplained.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { Prose } from "#traces/render/html/page-helpers.tsx";
@@ -29,27 +29,27 @@ interface PageProps {
 }
 
 export function IncidentPage({ incident, directory, traces }: PageProps) {
-  const { report, analysis, match, remedies } = incident;
+  const { report, analysis, match, mitigations } = incident;
   const { title, files, lastFacts } = report;
-  const chapters = analysis.outage === null ? [] : tellStory(analysis.outage, match?.trace ?? null);
+  const phases = analysis.outage === null ? [] : listPhases(analysis.outage, match?.trace ?? null);
   const trace = traces.get(traceNames.match);
   const hasLinks = directory !== null;
-  const tracks = buildTracks(incident, chapters, traces);
+  const tracks = buildTracks(incident, phases, traces);
   return (
     <main class="report">
       <h1>
         <Prose text={title} />
       </h1>
       <Unexplained report={report} />
-      <Answer report={report} />
+      <Summary report={report} />
       <Chart tracks={hasLinks ? tracks : tracks.map((track) => ({ ...track, links: [] }))} />
-      <Story report={report} />
+      <Phases report={report} />
       {trace && <MatchedEvents trace={trace} files={files} hasLinks={hasLinks} />}
       <Mitigations incident={incident} directory={directory} />
       <Steps steps={listAllSteps(report)} />
       <Statements heading="What each member logged last" statements={lastFacts} files={files} />
       <Statements heading="All outages" statements={listNumberedOutages(report)} files={files} />
-      {hasLinks && <MitigationStateSpaces remedies={remedies} chapters={chapters} />}
+      {hasLinks && <MitigationStateSpaces mitigations={mitigations} phases={phases} />}
     </main>
   );
 }
@@ -66,13 +66,13 @@ function Unexplained({ report: { unexplained, files } }: { report: IncidentRepor
   );
 }
 
-function Answer({ report }: { report: IncidentReport }) {
-  const { gaps, warnings, fixes, remedies, files } = report;
+function Summary({ report }: { report: IncidentReport }) {
+  const { gaps, warnings, fixes, remedies: mitigations, files } = report;
   const entries: [label: string, statements: readonly Statement[]][] = [
     ["Missing", gaps],
     ["Cause", listCauses(report)],
     ["Warning", warnings],
-    ["Fix", compact([...fixes, remedies?.fix]).map((text) => ({ text, lines: [] }))],
+    ["Fix", compact([...fixes, mitigations?.fix]).map((text) => ({ text, lines: [] }))],
   ];
   const hasSteps = listAllSteps(report).length > 0;
   return (
@@ -92,16 +92,16 @@ function Answer({ report }: { report: IncidentReport }) {
   );
 }
 
-function Story({ report: { story, match, assumed, files } }: { report: IncidentReport }) {
+function Phases({ report: { story, match, assumed, files } }: { report: IncidentReport }) {
   if (match === null) return null;
   return (
     <>
       <h2>What happened</h2>
       <ol class="phases">
-        {story.map((chapter, i) => (
+        {story.map((phase, i) => (
           <li key={i}>
-            <code>{chapter.time}</code>
-            <Cited statement={chapter} files={files} />
+            <code>{phase.time}</code>
+            <Cited statement={phase} files={files} />
           </li>
         ))}
       </ol>
@@ -117,7 +117,7 @@ function Steps({ steps }: { steps: readonly string[] }) {
   if (steps.length === 0) return null;
   return (
     <>
-      <h2 id={stepsId}>How to get there</h2>
+      <h2 id={stepsId}>How to apply the fix</h2>
       <ol class="fix-steps">
         {steps.map((step) => (
           <Step key={step} text={step} />

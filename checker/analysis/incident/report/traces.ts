@@ -3,7 +3,7 @@
  *
  *     trace            the execution that matches the logs
  *     prevote          the slowest recovery with PreVote
- *     livelock-ID-N    loop N of the remedy with that ID
+ *     livelock-ID-N    loop N of the mitigation with that ID
  *     unsafe           a violation of safety, if the model has one
  */
 
@@ -24,7 +24,7 @@ export const isReportFileName = (name: string): boolean =>
   /^livelock-[a-z]+-\d+\.html$/.test(name);
 
 /** Returns the traces by name. A report is meant to be shared, so they have no local paths. */
-export function listTraces({ match, remedies, analysis }: Incident): Map<string, Trace> {
+export function listTraces({ match, mitigations, analysis }: Incident): Map<string, Trace> {
   const traces = new Map<string, Trace>();
   if (match !== null)
     traces.set(
@@ -32,9 +32,9 @@ export function listTraces({ match, remedies, analysis }: Incident): Map<string,
       hideLocalPaths(match.trace, listInputPaths(analysis.logs.history)),
     );
 
-  for (const remedy of remedies) {
-    const { id, slowest, safety } = remedy;
-    for (const [i, trace] of listLivelocks(remedy).entries())
+  for (const mitigation of mitigations) {
+    const { id, slowest, safety } = mitigation;
+    for (const [i, trace] of listLivelocks(mitigation).entries())
       traces.set(nameLivelock(id, i), trace);
     if (slowest?.verdict === "holds" && slowest.trace)
       traces.set(traceNames.preVote, slowest.trace);

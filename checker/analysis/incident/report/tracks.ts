@@ -11,7 +11,7 @@ import type { Incident } from "#checker/analysis/incident/types.ts";
 import type { OutageSummary } from "#checker/analysis/incident/schema.ts";
 import { unknownLength } from "#checker/analysis/incident/wording/outage.ts";
 import { formatTime } from "#checker/analysis/incident/wording/statement.ts";
-import type { Chapter } from "#checker/analysis/incident/wording/story.ts";
+import type { Phase } from "#checker/analysis/incident/wording/phases.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import type { PartialMemberState } from "#traces/format/election-events.ts";
 import type { PageLink } from "#traces/render/html/page-data.ts";
@@ -37,7 +37,7 @@ export interface Track {
 /** Returns no track if there is no outage, or its lines have no times. */
 export function buildTracks(
   { analysis, match, report }: Incident,
-  chapters: readonly Chapter[],
+  phases: readonly Phase[],
   traces: ReadonlyMap<string, Trace>,
 ): Track[] {
   const { outage } = analysis;
@@ -46,7 +46,7 @@ export function buildTracks(
   const hasLength = length !== null && length.text !== unknownLength;
   const hasNoBar = !outage.isClusterWide || outage.isOngoing || !hasLength;
   const bar = { hasNoBar, minLength: length?.isExact ? null : length };
-  const ofLogs = buildLogTrack(outage, analysis, chapters, length?.isExact ? length : null);
+  const ofLogs = buildLogTrack(outage, analysis, phases, length?.isExact ? length : null);
   const tracks: Track[] = [{ ...ofLogs, ...bar }];
 
   if (match !== null) {
@@ -63,11 +63,7 @@ export function buildTracks(
   }
   if (traces.has(traceNames.preVote))
     tracks.push(
-      buildTraceTrack(
-        "Worst case with PreVote, if messages are instant",
-        traceNames.preVote,
-        traces,
-      ),
+      buildTraceTrack("Worst case with PreVote and zero message delay", traceNames.preVote, traces),
     );
   return tracks;
 }
@@ -84,7 +80,7 @@ const trailingMs = 1000;
 function buildLogTrack(
   { first, trigger, last }: Outage,
   { logs, outages }: Analysis,
-  chapters: readonly Chapter[],
+  phases: readonly Phase[],
   length: OutageSummary["length"],
 ): Track {
   const endMs = length === null ? last.timeMs : trigger.timeMs + length.ms;
@@ -105,7 +101,7 @@ function buildLogTrack(
     steps.push({ index: steps.length, member, timeMs, events: toEvents(fact), after: states });
   }
 
-  const loops = chapters.flatMap(({ loop, facts }) =>
+  const loops = phases.flatMap(({ loop, facts }) =>
     loop === undefined ? [] : { label: loop.label, timesMs: facts.map(({ timeMs }) => timeMs) },
   );
   const title = formatTime(first) === null ? "The logs" : `The logs, from ${formatTime(first)}`;

@@ -10,7 +10,7 @@
 
 import { noNode } from "#model/raft/ids.ts";
 import { lastIndex } from "#model/raft/log.ts";
-import type { MemberIndex } from "./episodes.ts";
+import type { MemberIndex } from "./segments.ts";
 import { isRunning, type GuidedExecution } from "./guided-execution.ts";
 import { maxReplayedWrites } from "./initial-logs.ts";
 import { crossesSplit } from "./split-network.ts";
@@ -20,11 +20,14 @@ import { crossesSplit } from "./split-network.ts";
  *
  * @param needy - The members that are about to be cut off, so that a write for them cannot wait.
  */
-export function writeOne(execution: GuidedExecution, needy: readonly MemberIndex[] = []): boolean {
+export function writeOne(
+  execution: GuidedExecution,
+  aboutToBeCutOff: readonly MemberIndex[] = [],
+): boolean {
   for (const [i, member] of execution.members.entries()) {
     const { role, leadTransferee } = member.node;
     const acceptsWrites = role === "leader" && isRunning(member) && leadTransferee === noNode;
-    if (acceptsWrites && isWriteDue(execution, i, needy) && execution.take(i, "propose"))
+    if (acceptsWrites && isWriteDue(execution, i, aboutToBeCutOff) && execution.take(i, "propose"))
       return true;
   }
   return false;
@@ -33,7 +36,7 @@ export function writeOne(execution: GuidedExecution, needy: readonly MemberIndex
 function isWriteDue(
   execution: GuidedExecution,
   leader: MemberIndex,
-  needy: readonly MemberIndex[],
+  aboutToBeCutOff: readonly MemberIndex[],
 ): boolean {
   const { context, time, members } = execution;
   const { node, isolated: isLeaderIsolated } = members[leader]!;
@@ -64,7 +67,7 @@ function isWriteDue(
   // Otherwise its messages must be lost to some member, so it waits for the last moment.
   return receivers.some((i) =>
     listUnreachedEnds(i).some(
-      (end) => needy.includes(i) || execution.countTicksUntil(leader, end).fewest <= 1,
+      (end) => aboutToBeCutOff.includes(i) || execution.countTicksUntil(leader, end).fewest <= 1,
     ),
   );
 }

@@ -21,12 +21,12 @@ import {
   beginsMidElection,
   campaignLineKinds,
   toMemberIndex,
-  type EpisodeLine,
+  type SegmentLine,
   type LineReference,
-} from "./episodes.ts";
+} from "./segments.ts";
 import type { LoggedArrival } from "./logged-messages.ts";
 import { isPending, mayBeArrivalOf, type LookAhead } from "./look-ahead.ts";
-import type { EpisodeTimingConstraints, ExecutionTime } from "./timing.ts";
+import type { SegmentTimingConstraints, ExecutionTime } from "./timing.ts";
 
 export interface Deadline {
   readonly line: LineReference;
@@ -46,13 +46,13 @@ const maxCampaigns = 1000;
 
 export class Deadlines {
   readonly #rules: readonly RaftRules[];
-  readonly #timing: EpisodeTimingConstraints;
+  readonly #timing: SegmentTimingConstraints;
   readonly #lookAhead: LookAhead;
   /** The lines that reject a pre-vote for a later term. A lease does not stop one for the voter's own. */
-  readonly #rejectionsOfLaterTerms: ReadonlySet<EpisodeLine>;
+  readonly #rejectionsOfLaterTerms: ReadonlySet<SegmentLine>;
 
   /** @param rules - Those of each member. */
-  constructor(rules: readonly RaftRules[], timing: EpisodeTimingConstraints, lookAhead: LookAhead) {
+  constructor(rules: readonly RaftRules[], timing: SegmentTimingConstraints, lookAhead: LookAhead) {
     this.#rules = rules;
     this.#timing = timing;
     this.#lookAhead = lookAhead;
@@ -108,7 +108,7 @@ export class Deadlines {
     return this.#create(time, member, line, Math.max(0, ticks), 0);
   }
 
-  #countTicksToPrint(time: ExecutionTime, line: EpisodeLine, { node }: Member): number {
+  #countTicksToPrint(time: ExecutionTime, line: SegmentLine, { node }: Member): number {
     const member = toMemberIndex(node.id);
     const rules = this.#rules[member]!;
     const untilLeaseEnds = rules.electionTick - node.electionElapsed;
@@ -135,7 +135,7 @@ export class Deadlines {
   }
 
   /** A follower with a lease ignores every request for its vote, unless it is for a transfer. */
-  #showsExpiredLease(line: EpisodeLine): boolean {
+  #showsExpiredLease(line: SegmentLine): boolean {
     const { kind, fields } = line;
     if (kind === "rejectedVote") return this.#rejectionsOfLaterTerms.has(line);
     if (kind === "castVote") return fields.type === "MsgPreVote";

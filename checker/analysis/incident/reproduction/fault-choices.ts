@@ -12,9 +12,9 @@
 
 import { noNode } from "#model/raft/ids.ts";
 import { costs, type Choice } from "./choice.ts";
-import { toMemberIndex, toNodeId, type MemberIndex } from "./episodes.ts";
+import { toMemberIndex, toNodeId, type MemberIndex } from "./segments.ts";
 import { isRunning, type GuidedExecution } from "./guided-execution.ts";
-import { replicateTo } from "./settle.ts";
+import { replicateTo } from "./forced-steps.ts";
 import { mustTimeOut } from "./tick-choices.ts";
 
 export function listFaultChoices(execution: GuidedExecution, member: MemberIndex): Choice[] {
@@ -27,16 +27,16 @@ export function listFaultChoices(execution: GuidedExecution, member: MemberIndex
 interface Fault {
   readonly kind: "crash" | "isolate" | "pause";
   readonly cost: number;
-  readonly struck: readonly MemberIndex[];
+  readonly targets: readonly MemberIndex[];
   /** The members that get no client writes after the fault. By default, they are those that it strikes. */
   readonly cutOff?: readonly MemberIndex[];
 }
 
-const toChoice = ({ kind, cost, struck, cutOff = struck }: Fault): Choice => ({
+const toChoice = ({ kind, cost, targets, cutOff = targets }: Fault): Choice => ({
   cost,
   take: (next) => {
     replicateTo(next, cutOff);
-    return struck.every((member) => next.take(member, kind));
+    return targets.every((member) => next.take(member, kind));
   },
 });
 
@@ -67,16 +67,16 @@ const maxFollowerPauses = 2;
 function listFollowerStops(execution: GuidedExecution, member: MemberIndex): Choice[] {
   if (!mustTimeOut(execution, member) && !outlastsLeader(execution, member)) return [];
 
-  const struck = [member];
+  const targets = [member];
   if (execution.mayHaveExited(member))
-    return [toChoice({ kind: "crash", cost: costs.fault, struck })];
+    return [toChoice({ kind: "crash", cost: costs.fault, targets })];
 
   // A server that starts slowly does not tick yet, which looks like a pause.
   const mayPause =
     !execution.hasLog(member) ||
     execution.context.lookAhead.isStarting(execution.time, member) ||
     execution.followerPauses < maxFollowerPauses;
-  return mayPause ? [toChoice({ kind: "pause", cost: costs.unlikelyFault, struck })] : [];
+  return mayPause ? [toChoice({ kind: "pause", cost: costs.unlikelyFault, targets })] : [];
 }
 
 /** A member that still has its lease after its leader has stepped down has not ticked meanwhile. */
@@ -98,7 +98,7 @@ function listFollowerPartitions(execution: GuidedExecution, member: MemberIndex)
     );
   if (!hasMessagesToLose || !mayIsolate(execution, member) || !seemsPartitioned(execution, member))
     return [];
-  return [toChoice({ kind: "isolate", cost: costs.partition, struck: [member] })];
+  return [toChoice({ kind: "isolate", cost: costs.partition, targets: [member] })];
 }
 
 /** Tests whether a follower stays without a leader, or is about to campaign without being heard. */
@@ -132,7 +132,7 @@ function listLeaderFaults(execution: GuidedExecution, leader: MemberIndex): Choi
 
   const faults: Fault[] = [];
   if (isAboutToLoseQuorum(execution, leader) && exiting.length > 0)
-    faults.push({ kind: "crash", cost: costs.fault, struck: exiting });
+    faults.push({ kind: "crash", cost: costs.fault, targets: exiting });
 
   // A follower that would time out before its log does must be paused too. That is tried for one follower
   // at most, and only among three or more.
@@ -167,9 +167,9 @@ function listWaysToSilence(
   const everyone = [...members.keys()];
   if (outlastsSplit(execution, leader)) return [];
   if (execution.mayHaveExited(leader))
-    return [{ kind: "crash", cost: costs.fault, struck: [leader, ...exiting], cutOff: everyone }];
+    return [{ kind: "crash", cost: costs.fault, targets: [leader, ...exiting], cutOff: everyone }];
 
-  const alone = { struck: [leader], cutOff: everyone.filter((i) => i !== leader) };
+  const alone = { targets: [leader], cutOff: everyone.filter((i) => i !== leader) };
   // A leader that steps down on time has kept ticking, so it was not paused.
   if (isAboutToLoseQuorum(execution, leader))
     return mayIsolate(execution, leader)

@@ -6,11 +6,11 @@
 
 import { createInitialState } from "#model/cluster/scenarios/initial-state.ts";
 import type { InitialMemberSpec, Scenario } from "#model/cluster/scenarios/scenarios.ts";
-import { listEpisodeLines, toNodeId, type LogEpisode, type MemberIndex } from "./episodes.ts";
+import { listSegmentLines, toNodeId, type LogSegment, type MemberIndex } from "./segments.ts";
 import { GuidedExecution, isRunning, type GuidedExecutionContext } from "./guided-execution.ts";
 import { rewindBeforeLatestClientWrites } from "./initial-logs.ts";
 import { allowAllFaults, guidedSearchConfig } from "./search-model.ts";
-import type { EpisodeOrigin } from "./timing.ts";
+import type { SegmentOrigin } from "./timing.ts";
 
 type Specs = readonly InitialMemberSpec[];
 
@@ -24,7 +24,7 @@ export function createFirstExecutions(
   rewindsWrites: boolean,
 ): GuidedExecution[] {
   const derived = context.scenario.cluster ?? [];
-  const mustRewind = rewindsWrites || showsWriteInFlight(context.episode, derived);
+  const mustRewind = rewindsWrites || showsWriteInFlight(context.segment, derived);
   const untimed = mustRewind ? rewindBeforeLatestClientWrites(derived) : derived;
 
   // With all timers at zero, the deadlines show how far each timer must already have run.
@@ -34,9 +34,9 @@ export function createFirstExecutions(
 }
 
 /** A response to the leader's entries that arrives after its term shows that a write was under way. */
-function showsWriteInFlight(episode: LogEpisode, specs: Specs): boolean {
+function showsWriteInFlight(segment: LogSegment, specs: Specs): boolean {
   const leaderTerm = specs.find(({ role }) => role === "leader")?.term;
-  return listEpisodeLines(episode).some(
+  return listSegmentLines(segment).some(
     ({ kind, fields }) =>
       kind === "lowerTerm" && fields.type === "MsgAppResp" && fields.messageTerm === leaderTerm,
   );
@@ -79,32 +79,32 @@ function listLeaderTimers(specs: Specs, trial: GuidedExecution): Specs[] {
 const modulo = (value: number, divisor: number): number => ((value % divisor) + divisor) % divisor;
 
 function createExecution(context: GuidedExecutionContext, specs: Specs): GuidedExecution {
-  const { cluster, timing, episode } = context;
+  const { cluster, timing, segment } = context;
   const scenario = { ...context.scenario, cluster: specs };
   const state = createInitialState(cluster.rules, allowAllFaults(scenario), guidedSearchConfig);
   const time = timing.begin(
-    findOrigin(episode, context.scenario),
+    findOrigin(segment, context.scenario),
     state.localStates.map(isRunning),
   );
   return new GuidedExecution(context, scenario, state, time);
 }
 
-/** Decides how long before the episode's first line an execution starts. */
-function findOrigin(episode: LogEpisode, scenario: Scenario): EpisodeOrigin {
-  for (const [member, { restartLines }] of episode.members.entries()) {
+/** Decides how long before the segment's first line an execution starts. */
+function findOrigin(segment: LogSegment, scenario: Scenario): SegmentOrigin {
+  for (const [member, { restartLines }] of segment.members.entries()) {
     const line = restartLines.at(-1);
     if (line !== undefined) return { member, line, leadTicks: 0 };
   }
 
-  const line = listEpisodeLines(episode)[0]!;
-  const member = episode.members.findIndex(({ lines }) => lines?.[0] === line);
+  const line = listSegmentLines(segment)[0]!;
+  const member = segment.members.findIndex(({ lines }) => lines?.[0] === line);
   const electionTick =
     scenario.memberOverrides?.[toNodeId(member)]?.electionTick ?? scenario.electionTick;
   const specs = scenario.cluster ?? [];
   const leader = specs.find(({ role }) => role === "leader");
 
   // A pre-vote keeps the random timeout, so the first of a series may have to be a long one.
-  if (leader === undefined && isLonePreCandidate(episode))
+  if (leader === undefined && isLonePreCandidate(segment))
     return { member, line, leadTicks: electionTick };
 
   // If the cluster is healthy, a fault must silence the leader first. The longest timeout has
@@ -115,7 +115,7 @@ function findOrigin(episode: LogEpisode, scenario: Scenario): EpisodeOrigin {
 }
 
 /** Tests whether there is only one log, and it begins with a timeout that starts a pre-vote. */
-function isLonePreCandidate({ members }: LogEpisode): boolean {
+function isLonePreCandidate({ members }: LogSegment): boolean {
   const [onlyLog, ...otherLogs] = members.flatMap(({ lines }) => (lines === null ? [] : [lines]));
   return otherLogs.length === 0 && onlyLog?.[1]?.kind === "becamePreCandidate";
 }

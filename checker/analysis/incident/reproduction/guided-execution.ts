@@ -1,5 +1,5 @@
 /**
- * An execution of the cluster model that is *guided* by an episode: it takes a step only if the step
+ * An execution of the cluster model that is *guided* by a segment: it takes a step only if the step
  * prints either nothing or the next lines of its member's log, at a time that agrees with their
  * timestamps. A tick that starts a campaign, for example, is refused unless the member's next line is
  * "is starting a new election", and is due.
@@ -20,22 +20,22 @@ import { applyTransition } from "#model/system/successors.ts";
 import type { Deadline, Deadlines } from "./deadlines.ts";
 import {
   beginsMidElection,
-  type EpisodeLine,
+  type SegmentLine,
   type LineReference,
-  type LogEpisode,
+  type LogSegment,
   type MemberIndex,
-} from "./episodes.ts";
+} from "./segments.ts";
 import { electionLineKinds, eventMatchesLogLine } from "./expected-lines.ts";
 import type { LookAhead } from "./look-ahead.ts";
 import type { Split } from "./split-network.ts";
-import type { EpisodeTimingConstraints, ExecutionTime } from "./timing.ts";
+import type { SegmentTimingConstraints, ExecutionTime } from "./timing.ts";
 
 /** What all executions of one search share. */
 export interface GuidedExecutionContext {
-  readonly episode: LogEpisode;
+  readonly segment: LogSegment;
   readonly scenario: Scenario;
   readonly cluster: ClusterTransitionSystem;
-  readonly timing: EpisodeTimingConstraints;
+  readonly timing: SegmentTimingConstraints;
   readonly lookAhead: LookAhead;
   readonly deadlines: Deadlines;
   readonly limits: Limits;
@@ -87,7 +87,7 @@ export class GuidedExecution {
   }
 
   get isComplete(): boolean {
-    const { members } = this.context.episode;
+    const { members } = this.context.segment;
     return members.every(({ lines }, i) => this.time.cursors[i] === (lines?.length ?? 0));
   }
 
@@ -97,7 +97,7 @@ export class GuidedExecution {
     return this.context.lookAhead.hasLog(member);
   }
 
-  getNextLine(member: MemberIndex): EpisodeLine | undefined {
+  getNextLine(member: MemberIndex): SegmentLine | undefined {
     return this.context.lookAhead.getNextLine(this.time, member);
   }
 
@@ -168,7 +168,7 @@ export class GuidedExecution {
 
   /** Returns how many of the member's next lines a transition prints, or null if it prints others. */
   private countPrintedLines(member: MemberIndex, transition: ModelMemberTransition): number | null {
-    const { members } = this.context.episode;
+    const { members } = this.context.segment;
     const { lines, followedBy } = members[member]!;
     if (transition.localState.panic !== null) return null;
     if (lines === null) return 0;
@@ -195,10 +195,10 @@ export class GuidedExecution {
   /** Lists the events of a transition that the member's log must show. */
   private listVisibleEvents(
     member: MemberIndex,
-    lines: readonly EpisodeLine[],
+    lines: readonly SegmentLine[],
     transition: ModelMemberTransition,
   ): RaftEvent[] {
-    const { members } = this.context.episode;
+    const { members } = this.context.segment;
     const events = transition.events.filter(({ kind }) => electionLineKinds.has(kind));
 
     // If the logs were cut in the middle of an election, nothing contradicts what a member prints before
@@ -211,10 +211,10 @@ export class GuidedExecution {
   }
 
   /** Tests whether a line sends a request that is known to have arrived, but a partition would drop it. */
-  private wouldLoseLoggedRequest(sender: MemberIndex, line: EpisodeLine): boolean {
-    const { episode, lookAhead } = this.context;
+  private wouldLoseLoggedRequest(sender: MemberIndex, line: SegmentLine): boolean {
+    const { segment, lookAhead } = this.context;
     if (!lookAhead.hasArrived(line)) return false;
-    const receiver = episode.members.findIndex(({ id }) => id === line.fields.to);
+    const receiver = segment.members.findIndex(({ id }) => id === line.fields.to);
     return this.members[sender]!.isolated || this.members[receiver]!.isolated;
   }
 }

@@ -1,8 +1,8 @@
 /**
- * Searches the cluster model for an execution that prints the lines of an episode (see episodes.ts).
+ * Searches the cluster model for an execution that prints the lines of a segment (see segments.ts).
  *
  * From each execution, the search makes a choice (a tick, a fault or a recovery), and lets the result
- * settle (settle.ts). It is best-first: it goes on from the execution with the lowest cost less progress.
+ * settle (forced-steps.ts). It is best-first: it goes on from the execution with the lowest cost less progress.
  * A partition costs 5, for example, so it is tried only after the last five ticks have been searched
  * without one. A trace therefore has few faults, but not always the fewest.
  *
@@ -20,7 +20,7 @@ import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import { costs, type Choice } from "./choice.ts";
 import type { DifferenceBoundMatrix } from "./clock-zone.ts";
 import { Deadlines } from "./deadlines.ts";
-import type { LogEpisode, MemberIndex } from "./episodes.ts";
+import type { LogSegment, MemberIndex } from "./segments.ts";
 import { listFaultChoices } from "./fault-choices.ts";
 import { createFirstExecutions } from "./first-executions.ts";
 import type { GuidedExecution, GuidedExecutionContext } from "./guided-execution.ts";
@@ -28,20 +28,20 @@ import type { TimingAssumptions } from "./line-windows.ts";
 import { LookAhead } from "./look-ahead.ts";
 import { listRecoveries } from "./recovery-choices.ts";
 import { allowAllFaults, guidedSearchConfig } from "./search-model.ts";
-import { settle } from "./settle.ts";
+import { runToQuiescence } from "./forced-steps.ts";
 import { findSplit, noSplit, type Split } from "./split-network.ts";
 import { listTicks } from "./tick-choices.ts";
-import { EpisodeTimingConstraints } from "./timing.ts";
+import { SegmentTimingConstraints } from "./timing.ts";
 
 /** The lines to print, and the cluster that must print them. */
-interface SearchProblem extends Pick<TimingAssumptions, "toleranceMs"> {
-  readonly episode: LogEpisode;
+interface SearchInput extends Pick<TimingAssumptions, "toleranceMs"> {
+  readonly segment: LogSegment;
   readonly variant: RaftVariant;
   readonly scenario: Scenario;
 }
 
 /** The assumptions of one search. Its numbers are weights, like the {@link costs} of choices. */
-interface Strategy extends Pick<TimingAssumptions, "isPunctual"> {
+interface Strategy extends Pick<TimingAssumptions, "assumesPreciseClocks"> {
   /** The cost of a link that begins to delay or lose messages, or null if no link may. */
   readonly linkFaultCost: number | null;
   /** The cost of the least likely choice that is tried. */
@@ -49,46 +49,46 @@ interface Strategy extends Pick<TimingAssumptions, "isPunctual"> {
   /** Whether the leader's latest client writes are still to be replicated at the start. */
   readonly rewindsWrites: boolean;
   /** The search gives way to the next after this many states without a newly matched line. */
-  readonly patience: number;
+  readonly maxStatesWithoutProgress: number;
   /** The split of the network that is taken for granted. */
   readonly split?: Split;
 }
 
-const reliableLinks = { linkFaultCost: null, rewindsWrites: false, patience: 250 };
-const anyFault = { maxChoiceCost: Infinity, rewindsWrites: false, patience: 1000 };
+const reliableLinks = { linkFaultCost: null, rewindsWrites: false, maxStatesWithoutProgress: 250 };
+const anyFault = { maxChoiceCost: Infinity, rewindsWrites: false, maxStatesWithoutProgress: 1000 };
 
 /** The narrow searches come first. They succeed or fail quickly, and give the simplest traces. */
 const narrowStrategies: readonly Strategy[] = [
   // Precise clocks, and only crashes, pauses and partitions.
-  { ...reliableLinks, isPunctual: true, maxChoiceCost: costs.unlikelyFault },
+  { ...reliableLinks, assumesPreciseClocks: true, maxChoiceCost: costs.unlikelyFault },
   // Vague clocks, and only the faults that the lines point to.
-  { ...reliableLinks, isPunctual: false, maxChoiceCost: costs.partition },
+  { ...reliableLinks, assumesPreciseClocks: false, maxChoiceCost: costs.partition },
 ];
 
 const wideStrategies: readonly Strategy[] = [
   // A late message is rarer than any plausible fault of a member.
-  { ...anyFault, isPunctual: true, linkFaultCost: 12 },
+  { ...anyFault, assumesPreciseClocks: true, linkFaultCost: 12 },
   // Late messages are likelier than any fault of a member, as in a cluster under load.
-  { ...anyFault, isPunctual: true, linkFaultCost: 2, rewindsWrites: true },
+  { ...anyFault, assumesPreciseClocks: true, linkFaultCost: 2, rewindsWrites: true },
   // Nothing is taken for granted.
-  { ...anyFault, isPunctual: false, linkFaultCost: 8 },
+  { ...anyFault, assumesPreciseClocks: false, linkFaultCost: 8 },
 ];
 
-function listStrategies({ episode, scenario }: SearchProblem): Strategy[] {
-  const split = findSplit(episode, scenario);
+function listStrategies({ segment, scenario }: SearchInput): Strategy[] {
+  const split = findSplit(segment, scenario);
   const withSplit =
-    split.size === 0 ? [] : [{ ...anyFault, isPunctual: true, linkFaultCost: 2, split }];
+    split.size === 0 ? [] : [{ ...anyFault, assumesPreciseClocks: true, linkFaultCost: 2, split }];
   return [...narrowStrategies, ...withSplit, ...wideStrategies];
 }
 
-/** Returns the execution of `variant` from `scenario` that prints the most lines of an episode. */
+/** Returns the execution of `variant` from `scenario` that prints the most lines of a segment. */
 export async function searchForExecution(
-  problem: SearchProblem,
+  input: SearchInput,
   limits: Limits,
 ): Promise<GuidedExecution> {
-  const searches = listStrategies(problem).map((strategy) => ({
-    executions: exploreExecutions(problem, strategy, limits),
-    patience: strategy.patience,
+  const searches = listStrategies(input).map((strategy) => ({
+    executions: exploreExecutions(input, strategy, limits),
+    maxStatesWithoutProgress: strategy.maxStatesWithoutProgress,
   }));
 
   let best: GuidedExecution | undefined;
@@ -114,21 +114,21 @@ const countAllowedStates = (maxStates: number, matchedLines: number): number =>
 
 interface Search {
   readonly executions: Iterator<GuidedExecution, undefined>;
-  readonly patience: number;
+  readonly maxStatesWithoutProgress: number;
 }
 
 /** Yields the executions of all searches. Each keeps its turn for as long as it matches new lines. */
 function* takeTurns(searches: readonly Search[]): Generator<GuidedExecution> {
   const waiting = searches.map((search) => ({ search, mostLines: -1 }));
   for (let turn = waiting.shift(); turn !== undefined; turn = waiting.shift()) {
-    const { executions, patience } = turn.search;
-    let statesLeft = patience;
+    const { executions, maxStatesWithoutProgress } = turn.search;
+    let statesLeft = maxStatesWithoutProgress;
     while (statesLeft > 0) {
       const execution = executions.next().value;
       if (execution === undefined) break;
       if (execution.matchedLines > turn.mostLines) {
         turn.mostLines = execution.matchedLines;
-        statesLeft = patience;
+        statesLeft = maxStatesWithoutProgress;
       }
       statesLeft -= 1;
       yield execution;
@@ -153,11 +153,11 @@ const maxStartCost = costs.otherTickOrder;
 
 /** Yields the distinct executions that print a prefix of the lines, the most promising first. */
 function* exploreExecutions(
-  problem: SearchProblem,
+  input: SearchInput,
   strategy: Strategy,
   limits: Limits,
 ): Generator<GuidedExecution, undefined> {
-  const context = createContext(problem, strategy, limits);
+  const context = createContext(input, strategy, limits);
   const frontier = new Frontier();
   const visited = new VisitedStates();
   for (const [rank, first] of createFirstExecutions(context, strategy.rewindsWrites).entries())
@@ -207,14 +207,14 @@ function hasMissedOwnLine(execution: GuidedExecution, member: MemberIndex): bool
 function makeChoice(execution: GuidedExecution, choice: Choice): GuidedExecution | null {
   const next = execution.clone();
   if (!choice.take(next)) return null;
-  settle(next);
+  runToQuiescence(next);
   return next;
 }
 
 /** Measures how far an execution has come, in ticks. A matched line counts as one tick. */
 function measureProgress({ context, time, scenario, matchedLines }: GuidedExecution): number {
   // Without timestamps, nothing bounds the time, and waiting would always look like progress.
-  const hasTimestamps = context.episode.members.some(({ lines }) => lines?.[0]?.line.timestamp);
+  const hasTimestamps = context.segment.members.some(({ lines }) => lines?.[0]?.line.timestamp);
   const ticks = hasTimestamps ? context.timing.getElapsedMs(time) / scenario.tickMs : 0;
   return Math.floor(ticks) + matchedLines;
 }
@@ -260,15 +260,15 @@ function toStateKey({ members, time, tickOrder }: GuidedExecution): string {
 }
 
 function createContext(
-  { episode, variant, scenario: given, toleranceMs }: SearchProblem,
-  { isPunctual, split = noSplit }: Strategy,
+  { segment, variant, scenario: given, toleranceMs }: SearchInput,
+  { assumesPreciseClocks, split = noSplit }: Strategy,
   limits: Limits,
 ): GuidedExecutionContext {
   const rules = resolveMemberRules(resolveSetupRules({ variant, scenario: given }), given);
   const electionTicks = rules.map(({ electionTick }) => electionTick);
-  const assumptions = { tickMs: given.tickMs, toleranceMs, electionTicks, isPunctual };
-  const timing = new EpisodeTimingConstraints(episode, assumptions);
-  const lookAhead = new LookAhead(episode);
+  const assumptions = { tickMs: given.tickMs, toleranceMs, electionTicks, assumesPreciseClocks };
+  const timing = new SegmentTimingConstraints(segment, assumptions);
+  const lookAhead = new LookAhead(segment);
   const deadlines = new Deadlines(rules, timing, lookAhead);
 
   const scenario: Scenario = lookAhead.hasRequestAcrossRestart()
@@ -278,5 +278,5 @@ function createContext(
     { variant, scenario: allowAllFaults(scenario), searchConfig: guidedSearchConfig },
     { steps: createUncachedSteps(rules) },
   );
-  return { episode, scenario, cluster, timing, lookAhead, deadlines, limits, split };
+  return { segment, scenario, cluster, timing, lookAhead, deadlines, limits, split };
 }

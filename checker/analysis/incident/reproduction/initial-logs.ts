@@ -1,5 +1,5 @@
 /**
- * Derives each member's Raft log at the start of an episode. etcd never prints the entries, but the
+ * Derives each member's Raft log at the start of a segment. etcd never prints the entries, but the
  * lines of an election show where logs end. This one shows two *log ends*:
  *
  *     a1 [logterm: 7, index: 95, vote: 0] rejected MsgVote from b2 [logterm: 6, index: 90] at term 8
@@ -13,11 +13,11 @@ import { compact, partition, sortBy } from "es-toolkit";
 import type { InitialMemberSpec } from "#model/cluster/scenarios/scenarios.ts";
 import { quorumSize } from "#model/raft/quorum.ts";
 import {
-  findMemberRestartedInEpisode,
-  listEpisodeLines,
-  type EpisodeLine,
-  type LogEpisode,
-} from "./episodes.ts";
+  findMemberRestartedInSegment,
+  listSegmentLines,
+  type SegmentLine,
+  type LogSegment,
+} from "./segments.ts";
 import type { LogLineToReproduce } from "./expected-lines.ts";
 
 /** The term and index of the last entry of a Raft log, or of one term within it. */
@@ -38,15 +38,15 @@ export interface InitialLeader {
 
 /** Returns the commit index and the Raft log of each member, given the members' terms. */
 export function deriveInitialLogs(
-  episode: LogEpisode,
+  segment: LogSegment,
   leader: InitialLeader,
   terms: readonly number[],
   electionMs: number,
 ): Pick<InitialMemberSpec, "commit" | "log">[] {
-  // If the leader of a term is elected during the episode, no entries of that term exist yet.
+  // If the leader of a term is elected during the segment, no entries of that term exist yet.
   const maxEntryTerm = leader.id === null ? Math.max(...terms) : leader.term;
-  const mentions = listLoggedLastEntries(episode).filter(({ term }) => term <= maxEntryTerm);
-  const ends = findInitialLogEnds(episode, mentions, leader, electionMs);
+  const mentions = listLoggedLastEntries(segment).filter(({ term }) => term <= maxEntryTerm);
+  const ends = findInitialLogEnds(segment, mentions, leader, electionMs);
   const knownEnds = sortBy(compact(ends), ["term", "last"]);
 
   // A member whose log end is never shown is as up to date as its term allows.
@@ -94,22 +94,22 @@ function countSharedEntries(log: readonly LogEnd[], newestLog: readonly LogEnd[]
 export interface LoggedLastEntry extends LogEnd {
   /** The ID of the member whose Raft log ends in the entry. */
   readonly owner: string;
-  /** The line, or null for the restart that begins the episode. */
-  readonly line: EpisodeLine | null;
+  /** The line, or null for the restart that begins the segment. */
+  readonly line: SegmentLine | null;
 }
 
-/** Lists every mention of a member's last Raft entry in an episode, in causal order. */
-export function listLoggedLastEntries(episode: LogEpisode): LoggedLastEntry[] {
-  const restartLines = episode.members.flatMap((member) => member.restartLines);
+/** Lists every mention of a member's last Raft entry in a segment, in causal order. */
+export function listLoggedLastEntries(segment: LogSegment): LoggedLastEntry[] {
+  const restartLines = segment.members.flatMap((member) => member.restartLines);
   return [
     ...restartLines.flatMap((line) => readLastEntries(line, null)),
-    ...listEpisodeLines(episode).flatMap((line) => readLastEntries(line.restart ?? line, line)),
+    ...listSegmentLines(segment).flatMap((line) => readLastEntries(line.restart ?? line, line)),
   ];
 }
 
 function readLastEntries(
   { fields }: LogLineToReproduce,
-  line: EpisodeLine | null,
+  line: SegmentLine | null,
 ): LoggedLastEntry[] {
   const entries: LoggedLastEntry[] = [];
   if ("lastTerm" in fields)
@@ -131,20 +131,20 @@ export const maxReplayedWrites = 2000;
 
 /**
  * Returns the log end with which each member starts, or undefined if none is shown. It is usually the
- * first that a line shows. But clients go on writing during an episode, so an end that is first shown late
+ * first that a line shows. But clients go on writing during a segment, so an end that is first shown late
  * may not have existed at the start. That member starts with an earlier end, and the search makes the
  * writes in between.
  */
 function findInitialLogEnds(
-  episode: LogEpisode,
+  segment: LogSegment,
   mentions: readonly LoggedLastEntry[],
   leader: InitialLeader,
   electionMs: number,
 ): (LogEnd | undefined)[] {
-  const firstMentions = episode.members.map(({ id }) => mentions.find(({ owner }) => owner === id));
+  const firstMentions = segment.members.map(({ id }) => mentions.find(({ owner }) => owner === id));
 
   // A leader that loses its followers goes on writing, so its own entries may be recent.
-  const isRejoin = findMemberRestartedInEpisode(episode) !== undefined;
+  const isRejoin = findMemberRestartedInSegment(segment) !== undefined;
   const trusted = mentions.filter(
     (mention) => firstMentions.includes(mention) && (isRejoin || mention.owner !== leader.id),
   );
@@ -167,7 +167,7 @@ function findNewestEarlyEnd(
   const [first, second = first] = mentions;
   if (second === undefined) return null;
 
-  // The restart that begins the episode, and any line without a timestamp, count as the earliest.
+  // The restart that begins the segment, and any line without a timestamp, count as the earliest.
   const timeOf = ({ line }: LoggedLastEntry): number => line?.line.timestamp?.ms ?? -Infinity;
   return mentions
     .filter((mention) => timeOf(mention) <= timeOf(second) + electionMs)

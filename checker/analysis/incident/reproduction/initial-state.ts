@@ -1,6 +1,6 @@
 /**
- * Derives the cluster's state at the start of an episode (see episodes.ts). A member's earlier lines
- * show most of it. If its log begins with the episode, its first lines look back:
+ * Derives the cluster's state at the start of a segment (see segments.ts). A member's earlier lines
+ * show most of it. If its log begins with the segment, its first lines look back:
  *
  *     a1 is starting a new election at term 7       so it was in term 7
  *     raft.node: a1 lost leader b2 at term 8        and followed b2
@@ -18,30 +18,30 @@ import { isLeaderMessageType } from "#traces/format/election-events.ts";
 import { noMemberId } from "#checker/analysis/logs/history/identifiers.ts";
 import {
   beginsMidElection,
-  findMemberRestartedInEpisode,
-  listEpisodeLines,
+  findMemberRestartedInSegment,
+  listSegmentLines,
   toNodeId,
-  type EpisodeLine,
-  type EpisodeMember,
-  type LogEpisode,
-} from "./episodes.ts";
+  type SegmentLine,
+  type SegmentMember,
+  type LogSegment,
+} from "./segments.ts";
 import { deriveInitialLogs, type InitialLeader } from "./initial-logs.ts";
 import { followedLeaderOf, type LoggedMemberState } from "./logged-state.ts";
 
-/** Returns the initial state of each member, in the order of `episode.members`. */
-export function deriveEpisodeInitialState(
-  episode: LogEpisode,
+/** Returns the initial state of each member, in the order of `segment.members`. */
+export function deriveSegmentInitialState(
+  segment: LogSegment,
   electionMs: number,
 ): InitialMemberSpec[] {
-  const { members } = episode;
+  const { members } = segment;
   const states = members.map((member) =>
     member.lines === null
-      ? { ...member.stateBefore, ...inferFromFirstMessage(member.id, episode) }
+      ? { ...member.stateBefore, ...inferFromFirstMessage(member.id, segment) }
       : { ...member.stateBefore, ...inferFromOwnLines(member.lines, member.stateBefore) },
   );
   const leader = findInitialLeader(states);
   const terms = states.map(({ term }) => term ?? leader.term);
-  const logs = deriveInitialLogs(episode, leader, terms, electionMs);
+  const logs = deriveInitialLogs(segment, leader, terms, electionMs);
   const hasLeader = members.some((member, i) => stillLeads(member, states[i]!, leader));
 
   function toNode(id: string) {
@@ -85,14 +85,14 @@ function findInitialLeader(states: readonly LoggedMemberState[]): InitialLeader 
 }
 
 /** Tests whether a member is the leader that others follow, and has neither restarted nor stepped down. */
-const stillLeads = (member: EpisodeMember, { lead }: LoggedMemberState, leader: InitialLeader) =>
+const stillLeads = (member: SegmentMember, { lead }: LoggedMemberState, leader: InitialLeader) =>
   member.id === leader.id &&
   member.restartLines.length === 0 &&
   (lead === undefined || lead === member.id);
 
 /** A member is down if it was removed, or logs nothing where a running one would campaign. */
 function inferCondition(
-  member: EpisodeMember,
+  member: SegmentMember,
   lacksLeader: boolean,
 ): InitialMemberSpec["condition"] {
   const { lines, restartLines, isVoter, followedBy } = member;
@@ -108,7 +108,7 @@ function inferCondition(
 
 /** Completes a member's state from the first of its lines that reveal each field. */
 function inferFromOwnLines(
-  lines: readonly EpisodeLine[],
+  lines: readonly SegmentLine[],
   stateBefore: LoggedMemberState,
 ): LoggedMemberState {
   let { term, vote, lead } = stateBefore;
@@ -130,7 +130,7 @@ function inferFromOwnLines(
 }
 
 /** Tests whether a line of an election shows the election's term. A pre-vote still shows the old one. */
-function followsNewTerm({ kind, fields }: EpisodeLine): boolean {
+function followsNewTerm({ kind, fields }: SegmentLine): boolean {
   switch (kind) {
     case "becameFollower":
     case "becameCandidate":
@@ -149,13 +149,13 @@ function followsNewTerm({ kind, fields }: EpisodeLine): boolean {
 }
 
 /**
- * Infers the state of a member whose log is missing, if the first line of the episode shows a message
+ * Infers the state of a member whose log is missing, if the first line of the segment shows a message
  * from it that a follower of the known leader would not send.
  */
-function inferFromFirstMessage(id: string, episode: LogEpisode): LoggedMemberState {
-  const first = listEpisodeLines(episode).find(({ restart }) => restart === undefined);
+function inferFromFirstMessage(id: string, segment: LogSegment): LoggedMemberState {
+  const first = listSegmentLines(segment).find(({ restart }) => restart === undefined);
   // A member that has just restarted has missed everything, so what it hears first was already so.
-  const isRejoin = findMemberRestartedInEpisode(episode) !== undefined;
+  const isRejoin = findMemberRestartedInSegment(segment) !== undefined;
   const leading = (term: number): LoggedMemberState => ({ term, vote: id, lead: id });
 
   if (first?.kind === "electedLeader" && first.fields.lead === id && isRejoin)

@@ -31,20 +31,23 @@ export interface TimingAssumptions {
    * Whether the clocks are taken to agree unless the logs show otherwise, and the time of a
    * member's first tick is read from its first timeout. That is usually true, and makes predictions exact.
    */
-  readonly isPunctual: boolean;
+  readonly assumesPreciseClocks: boolean;
 }
 
 /** Returns the window that a line's own timestamp allows. */
 export function readWindow(
   { line: { timestamp }, notBeforeMs }: LogLineToReproduce,
-  { isPunctual, toleranceMs }: TimingAssumptions,
+  { assumesPreciseClocks, toleranceMs }: TimingAssumptions,
 ): TimeWindow {
   if (timestamp === null) return [-Infinity, Infinity];
   const stampedMs = Math.floor(timestamp.ms);
   const latestMs = stampedMs + Math.ceil(timestamp.resolutionMs) - 1;
 
   const hasFinerBound =
-    isPunctual && notBeforeMs !== undefined && stampedMs < notBeforeMs && notBeforeMs <= latestMs;
+    assumesPreciseClocks &&
+    notBeforeMs !== undefined &&
+    stampedMs < notBeforeMs &&
+    notBeforeMs <= latestMs;
   const writtenMs = hasFinerBound ? Math.floor(notBeforeMs) : stampedMs;
   return [writtenMs - toleranceMs, latestMs];
 }

@@ -1,5 +1,5 @@
 /**
- * Indexes the messages that an episode's lines show. Most lines of an election report an *arrival*:
+ * Indexes the messages that a segment's lines show. Most lines of an election report an *arrival*:
  *
  *     b2 […] cast MsgVote for a1 […] at term 8            a1's MsgVote of term 8 arrived at b2
  *     raft.node: b2 elected leader a1 at term 8           some message of the leader a1 arrived at b2
@@ -9,17 +9,17 @@
 
 import { readReceipt } from "#checker/analysis/logs/history/message-edges.ts";
 import {
-  listEpisodeLines,
-  type EpisodeLine,
-  type EpisodeMember,
+  listSegmentLines,
+  type SegmentLine,
+  type SegmentMember,
   type LineReference,
-  type LogEpisode,
+  type LogSegment,
   type MemberIndex,
-} from "./episodes.ts";
+} from "./segments.ts";
 
 /** A line that shows the arrival of a message. `member` is the receiver. */
 export interface LoggedArrival extends LineReference {
-  readonly line: EpisodeLine;
+  readonly line: SegmentLine;
   readonly from: MemberIndex;
   /** The type of the message, or null if it is any message from a leader. */
   readonly type: string | null;
@@ -28,11 +28,11 @@ export interface LoggedArrival extends LineReference {
 }
 
 export interface LoggedMessages {
-  readonly references: ReadonlyMap<EpisodeLine, LineReference>;
+  readonly references: ReadonlyMap<SegmentLine, LineReference>;
   /** In causal order. */
   readonly arrivals: readonly LoggedArrival[];
   /** Maps a line that sent a vote request to the request's arrival, if that is logged. */
-  readonly arrivalsByRequest: ReadonlyMap<EpisodeLine, LoggedArrival>;
+  readonly arrivalsByRequest: ReadonlyMap<SegmentLine, LoggedArrival>;
   /** For each member, the lines that show a message from it or to it that arrived, in causal order. */
   readonly contacts: readonly (readonly LineReference[])[];
   /** The terms in which a leadership transfer started a campaign. No lease stops such a campaign. */
@@ -41,11 +41,11 @@ export interface LoggedMessages {
   readonly candidatesByTerm: ReadonlyMap<number, ReadonlySet<MemberIndex>>;
 }
 
-type Members = readonly EpisodeMember[];
+type Members = readonly SegmentMember[];
 
-export function indexLoggedMessages(episode: LogEpisode): LoggedMessages {
-  const { members } = episode;
-  const lines = listEpisodeLines(episode);
+export function indexLoggedMessages(segment: LogSegment): LoggedMessages {
+  const { members } = segment;
+  const lines = listSegmentLines(segment);
   const references = new Map(
     members.flatMap((own, member) =>
       (own.lines ?? []).map((line, index) => [line, { member, index }] as const),
@@ -56,7 +56,7 @@ export function indexLoggedMessages(episode: LogEpisode): LoggedMessages {
 
   const messagesByLine = new Map(arrivalsByRequest);
   for (const arrival of arrivals) messagesByLine.set(arrival.line, arrival);
-  function involves(line: EpisodeLine, member: MemberIndex): boolean {
+  function involves(line: SegmentLine, member: MemberIndex): boolean {
     const message = messagesByLine.get(line);
     return message?.member === member || message?.from === member;
   }
@@ -85,7 +85,7 @@ export function indexLoggedMessages(episode: LogEpisode): LoggedMessages {
 const voteStep = { length: 4, offsetOfVote: 2 };
 
 function readArrival(
-  line: EpisodeLine,
+  line: SegmentLine,
   { member, index }: LineReference,
   members: Members,
 ): LoggedArrival | null {
@@ -113,7 +113,7 @@ export function isTransferAtLeader({ member, index }: LineReference, members: Me
 
 /** Pairs each arrival of a vote request, from the last, with the latest unpaired line that may have sent it. */
 function pairRequests(arrivals: readonly LoggedArrival[], members: Members) {
-  const paired = new Map<EpisodeLine, LoggedArrival>();
+  const paired = new Map<SegmentLine, LoggedArrival>();
   for (const arrival of arrivals.toReversed()) {
     const request = members[arrival.from]!.lines?.findLast(
       (line) => mayHaveSent(line, arrival, members) && !paired.has(line),
@@ -126,7 +126,7 @@ function pairRequests(arrivals: readonly LoggedArrival[], members: Members) {
 /** Even an idle server may write a line this late, so a sender's line may follow the receiver's. */
 export const minToleranceMs = 25;
 
-function mayHaveSent(sent: EpisodeLine, arrival: LoggedArrival, members: Members): boolean {
+function mayHaveSent(sent: SegmentLine, arrival: LoggedArrival, members: Members): boolean {
   if (sent.kind !== "sentVoteRequest" || sent.fields.type !== arrival.type) return false;
   const [sender, receiver] = [members[arrival.from]!, members[arrival.member]!];
   if (sent.fields.to !== receiver.id) return false;
@@ -144,7 +144,7 @@ function mayHaveSent(sent: EpisodeLine, arrival: LoggedArrival, members: Members
 }
 
 function collectTransferTerms(
-  lines: readonly EpisodeLine[],
+  lines: readonly SegmentLine[],
   arrivals: readonly LoggedArrival[],
   members: Members,
 ): Set<number> {

@@ -1,4 +1,4 @@
-/** Follows a member's term, vote and leader through its lines, to know its state when an episode begins. */
+/** Follows a member's term, vote and leader through its lines, to know its state when a segment begins. */
 
 import { noMemberId } from "#checker/analysis/logs/history/identifiers.ts";
 import type { LogLineToReproduce } from "./expected-lines.ts";

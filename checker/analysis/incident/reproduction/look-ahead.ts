@@ -14,12 +14,12 @@ import type { Message } from "#model/raft/message.ts";
 import { isLeaderMessageType } from "#traces/format/election-events.ts";
 import {
   toMemberIndex,
-  type EpisodeLine,
-  type EpisodeMember,
+  type SegmentLine,
+  type SegmentMember,
   type LineReference,
-  type LogEpisode,
+  type LogSegment,
   type MemberIndex,
-} from "./episodes.ts";
+} from "./segments.ts";
 import { listLoggedLastEntries, type LoggedLastEntry } from "./initial-logs.ts";
 import {
   indexLoggedMessages,
@@ -46,19 +46,19 @@ export function mayBeArrivalOf(arrival: LoggedArrival, message: Message): boolea
   return term === null || term === message.term;
 }
 
-const isPreVoteAnswer = (line: EpisodeLine | undefined): boolean =>
+const isPreVoteResponse = (line: SegmentLine | undefined): boolean =>
   (line?.kind === "castVote" || line?.kind === "rejectedVote") && line.fields.type === "MsgPreVote";
 
 export class LookAhead {
   readonly messages: LoggedMessages;
-  readonly #members: readonly EpisodeMember[];
+  readonly #members: readonly SegmentMember[];
   /** For each member, the lines that show the end of its Raft log, in causal order. */
   readonly #logEnds: readonly (readonly LoggedLogEnd[])[];
 
-  constructor(episode: LogEpisode) {
-    this.messages = indexLoggedMessages(episode);
-    this.#members = episode.members;
-    this.#logEnds = indexLogEnds(episode, this.messages);
+  constructor(segment: LogSegment) {
+    this.messages = indexLoggedMessages(segment);
+    this.#members = segment.members;
+    this.#logEnds = indexLogEnds(segment, this.messages);
   }
 
   hasLog(member: MemberIndex): boolean {
@@ -66,15 +66,15 @@ export class LookAhead {
   }
 
   /** Returns undefined if the member has no further line, or if there is no such member. */
-  getNextLine(time: ExecutionTime, member: MemberIndex): EpisodeLine | undefined {
+  getNextLine(time: ExecutionTime, member: MemberIndex): SegmentLine | undefined {
     return this.#members[member]?.lines?.[time.cursors[member]!];
   }
 
   /** Returns the same time, as if a member had printed the answers to pre-votes that are its next lines. */
-  skipPreVoteAnswers(time: ExecutionTime, member: MemberIndex): ExecutionTime {
+  skipPreVoteResponses(time: ExecutionTime, member: MemberIndex): ExecutionTime {
     const lines = this.#members[member]!.lines ?? [];
     let cursor = time.cursors[member]!;
-    while (isPreVoteAnswer(lines[cursor])) cursor += 1;
+    while (isPreVoteResponse(lines[cursor])) cursor += 1;
     return { ...time, cursors: time.cursors.with(member, cursor) };
   }
 
@@ -110,7 +110,7 @@ export class LookAhead {
   }
 
   /** Tests whether a line sends a vote request that is known to have arrived. */
-  hasArrived(line: EpisodeLine): boolean {
+  hasArrived(line: SegmentLine): boolean {
     return this.messages.arrivalsByRequest.has(line);
   }
 
@@ -174,11 +174,11 @@ export class LookAhead {
 }
 
 /** A member's own lines count if it has a log. Those of its peers lag, as they show its earlier requests. */
-function indexLogEnds(episode: LogEpisode, { references }: LoggedMessages): LoggedLogEnd[][] {
-  const ends = listLoggedLastEntries(episode).flatMap((end) =>
+function indexLogEnds(segment: LogSegment, { references }: LoggedMessages): LoggedLogEnd[][] {
+  const ends = listLoggedLastEntries(segment).flatMap((end) =>
     end.line === null ? [] : [{ ...end, ...references.get(end.line)! }],
   );
-  return episode.members.map(({ id, lines }, member) =>
+  return segment.members.map(({ id, lines }, member) =>
     ends.filter((end) => end.owner === id && (lines === null || end.member === member)),
   );
 }

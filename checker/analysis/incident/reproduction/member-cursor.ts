@@ -1,4 +1,4 @@
-/** A position in one member's election and restart lines, while the logs are split into episodes. */
+/** A position in one member's election and restart lines, while the logs are split into segments. */
 
 import { omit } from "es-toolkit";
 
@@ -6,7 +6,7 @@ import type { MemberHistory } from "#checker/analysis/logs/history/history.ts";
 import { noMemberId } from "#checker/analysis/logs/history/identifiers.ts";
 import { processOf } from "#checker/analysis/logs/history/settings.ts";
 import { mayMistakeLeader, namesResponder } from "#checker/analysis/logs/history/versions.ts";
-import type { EpisodeLine, EpisodeMember } from "./episodes.ts";
+import type { SegmentLine, SegmentMember } from "./segments.ts";
 import { selectLinesToReproduce, type LogLineToReproduce } from "./expected-lines.ts";
 import { applyLine, type LoggedMemberState } from "./logged-state.ts";
 
@@ -15,16 +15,16 @@ export type Restart =
   | readonly [becameFollower: LogLineToReproduce, newRaft: LogLineToReproduce]
   | readonly [either: LogLineToReproduce];
 
-/** The member's part of the episode that is being read. */
-interface EpisodePart extends Pick<EpisodeMember, "stateBefore" | "restartLines"> {
-  readonly lines: EpisodeLine[];
+/** The member's part of the segment that is being read. */
+interface SegmentPart extends Pick<SegmentMember, "stateBefore" | "restartLines"> {
+  readonly lines: SegmentLine[];
 }
 
 export class MemberCursor {
   readonly #lines: readonly LogLineToReproduce[];
   #next = 0;
   #state: LoggedMemberState = {};
-  #part: EpisodePart = { stateBefore: {}, lines: [], restartLines: [] };
+  #part: SegmentPart = { stateBefore: {}, lines: [], restartLines: [] };
 
   constructor(
     /** It is null for a member that only the cluster's size implies. */
@@ -40,7 +40,7 @@ export class MemberCursor {
     return this.#state;
   }
 
-  get part(): Readonly<EpisodePart> {
+  get part(): Readonly<SegmentPart> {
     return this.#part;
   }
 
@@ -57,7 +57,7 @@ export class MemberCursor {
   }
 
   /** Tells whether the same process goes on logging, a new one starts, or the log has ended. */
-  classifyNext(): EpisodeMember["followedBy"] {
+  classifyNext(): SegmentMember["followedBy"] {
     if (this.nextLine === undefined) return "nothing";
     return this.peekRestart() === null ? "lines" : "restart";
   }
@@ -73,8 +73,8 @@ export class MemberCursor {
     return isFirstOfStart ? [first] : null;
   }
 
-  /** Adds the next line, which must not be a restart, to the current episode. */
-  readElectionLine(line: EpisodeLine): void {
+  /** Adds the next line, which must not be a restart, to the current segment. */
+  readElectionLine(line: SegmentLine): void {
     this.#part.lines.push(line);
     this.#state = applyLine(this.#state, line);
     if ("lead" in line.fields) {
@@ -88,8 +88,8 @@ export class MemberCursor {
     this.#next += 1;
   }
 
-  /** Adds a restart to the current episode, as one of its lines. */
-  readRestartWithinEpisode(
+  /** Adds a restart to the current segment, as one of its lines. */
+  readRestartWithinSegment(
     first: LogLineToReproduce,
     newRaft: LogLineToReproduce,
     position: number,
@@ -98,18 +98,18 @@ export class MemberCursor {
     this.#part.lines.push({ ...first, position, restart: newRaft });
   }
 
-  /** Makes a restart the beginning of the current episode, which must still be empty. */
-  readRestartThatBeginsEpisode(restart: Restart): void {
+  /** Makes a restart the beginning of the current segment, which must still be empty. */
+  readRestartThatBeginsSegment(restart: Restart): void {
     this.#skipRestart(restart);
     this.#part = { stateBefore: this.#state, lines: [], restartLines: restart };
   }
 
   /** A missing line may have named a leader, so the member is no longer known to have none. */
-  passHole(): void {
+  passGap(): void {
     if (this.#state.lead === noMemberId) this.#state = omit(this.#state, ["lead"]);
   }
 
-  beginEpisode(): void {
+  beginSegment(): void {
     this.#part = { stateBefore: this.#state, lines: [], restartLines: [] };
   }
 

@@ -26,7 +26,7 @@ import { createStepRecorder, recordTrace } from "#traces/format/record.ts";
 import { formatTimestamp } from "#checker/analysis/logs/history/timestamps.ts";
 import { formatValue } from "#traces/render/values.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
-import type { LogEpisode } from "./episodes.ts";
+import type { LogSegment } from "./segments.ts";
 import type { GuidedExecution, GuidedStep } from "./guided-execution.ts";
 import { guidedSearchConfig } from "./search-model.ts";
 
@@ -66,13 +66,13 @@ export async function recordGuidedExecution(
   }
 
   const { toleranceMs } = context.timing;
-  const lines = locateMatchedLines(context.episode, steps);
+  const lines = locateMatchedLines(context.segment, steps);
   const history = { matchedLines, toleranceMs, clockStartMs, lines };
   return { ...header, steps: recorded, history };
 }
 
 /** Lists the lines of the logs, each with the number of the step that prints it. */
-function locateMatchedLines({ members }: LogEpisode, steps: readonly GuidedStep[]) {
+function locateMatchedLines({ members }: LogSegment, steps: readonly GuidedStep[]) {
   return steps.flatMap(({ cursors, previous }, index) =>
     members
       .flatMap(({ lines }, i) => lines?.slice(previous?.cursors[i] ?? 0, cursors[i]) ?? [])

@@ -6,9 +6,9 @@
 
 import { noNode } from "#model/raft/ids.ts";
 import { costs, type Choice } from "./choice.ts";
-import { toNodeId, type MemberIndex } from "./episodes.ts";
+import { toNodeId, type MemberIndex } from "./segments.ts";
 import { isRunning, type GuidedExecution } from "./guided-execution.ts";
-import { replicateTo, settle } from "./settle.ts";
+import { replicateTo, runToQuiescence } from "./forced-steps.ts";
 
 export const listRecoveries = (execution: GuidedExecution, member: MemberIndex): Choice[] => [
   ...listRestarts(execution, member),
@@ -52,16 +52,16 @@ function listResumptions(execution: GuidedExecution, member: MemberIndex): Choic
     return next.take(member, "resume");
   };
   // A member that waits for its disk handles messages, but does not tick. It keeps its lease that way.
-  const answerWithoutTicking = (next: GuidedExecution): boolean => {
+  const respondWithoutTicking = (next: GuidedExecution): boolean => {
     resume(next);
-    settle(next);
+    runToQuiescence(next);
     const hasPrinted = next.time.cursors[member]! > time.cursors[member]!;
     return hasPrinted && next.take(member, "pause");
   };
 
   const needsNoTick =
     deadline.neededTicks <= 0 && execution.getNextLine(member)?.kind === "leaseNotExpired";
-  return needsNoTick ? [free(resume), free(answerWithoutTicking)] : [free(resume)];
+  return needsNoTick ? [free(resume), free(respondWithoutTicking)] : [free(resume)];
 }
 
 /** A restarted member advances its election timer once its peers have connected. */

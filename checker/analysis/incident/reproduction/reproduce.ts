@@ -1,9 +1,9 @@
 /**
  * Finds traces of the model that print the same lines as real etcd logs. Each trace covers one
- * episode, which is the period from a restart or disruption until the members agree on a leader
- * (see episodes.ts). The steps are:
+ * segment, which is the period from a restart or disruption until the members agree on a leader
+ * (see segments.ts). The steps are:
  *
- *     initial-state.ts      derives the state in which the episode begins
+ *     initial-state.ts      derives the state in which the segment begins
  *     guided-search.ts      searches for an execution from there that prints the lines
  *     record-execution.ts   replays it under the strictest bounds that allow it, and records it
  */
@@ -17,18 +17,18 @@ import type { Trace } from "#traces/format/documents.ts";
 import type { SourceLocation } from "#traces/files/location.ts";
 import type { Timers } from "#checker/analysis/logs/history/timer-estimates.ts";
 import {
-  listEpisodeLines,
-  findMemberRestartedInEpisode,
+  listSegmentLines,
+  findMemberRestartedInSegment,
   toNodeId,
-  type LogEpisode,
-} from "./episodes.ts";
+  type LogSegment,
+} from "./segments.ts";
 import { searchForExecution } from "./guided-search.ts";
-import { deriveEpisodeInitialState } from "./initial-state.ts";
+import { deriveSegmentInitialState } from "./initial-state.ts";
 import { minToleranceMs } from "./logged-messages.ts";
 import { recordGuidedExecution } from "./record-execution.ts";
 
 /** The cluster whose executions are searched. */
-export interface EpisodeModel {
+export interface SegmentModel {
   readonly variant: RaftVariant;
   readonly timers: Timers;
   /** How members differ from the variant and its timers, by their IDs. */
@@ -37,31 +37,31 @@ export interface EpisodeModel {
   readonly toleranceMs?: number;
 }
 
-/** The result of searching for an execution that prints the lines of an episode. */
-export interface EpisodeReproduction {
+/** The result of searching for an execution that prints the lines of a segment. */
+export interface SegmentReproduction {
   readonly match: {
     readonly lines: number;
     readonly matchedLines: number;
     /** The first line that the best execution does not print, or null if it prints all. */
     readonly blockingLine: SourceLocation | null;
   };
-  /** An execution that prints all lines of the episode, or null if none was found. */
+  /** An execution that prints all lines of the segment, or null if none was found. */
   readonly trace: Trace | null;
 }
 
-/** Searches for an execution of a model that prints an episode's lines at their timestamps. */
-export async function reproduceEpisode(
-  episode: LogEpisode,
-  model: EpisodeModel,
+/** Searches for an execution of a model that prints a segment's lines at their timestamps. */
+export async function reproduceSegment(
+  segment: LogSegment,
+  model: SegmentModel,
   limits: Limits,
-): Promise<EpisodeReproduction> {
+): Promise<SegmentReproduction> {
   const { variant, timers } = model;
   const toleranceMs = model.toleranceMs ?? Math.max(minToleranceMs, Math.round(timers.tickMs / 6));
-  const problem = { episode, variant, scenario: deriveScenario(episode, model), toleranceMs };
-  const best = await searchForExecution(problem, limits);
+  const input = { segment, variant, scenario: deriveScenario(segment, model), toleranceMs };
+  const best = await searchForExecution(input, limits);
 
-  const lines = listEpisodeLines(episode);
-  const pending = episode.members.map((member, i) => member.lines?.[best.time.cursors[i]!]);
+  const lines = listSegmentLines(segment);
+  const pending = segment.members.map((member, i) => member.lines?.[best.time.cursors[i]!]);
   const match = {
     lines: lines.length,
     matchedLines: best.matchedLines,
@@ -82,18 +82,18 @@ export async function reproduceEpisode(
   }
 }
 
-/** Returns the scenario that starts where an episode does. */
-export function deriveScenario(episode: LogEpisode, { timers, overrides }: EpisodeModel): Scenario {
+/** Returns the scenario that starts where a segment does. */
+export function deriveScenario(segment: LogSegment, { timers, overrides }: SegmentModel): Scenario {
   const { tickMs, electionTick } = timers;
-  const members = episode.members.map((member, i) => ({ ...member, node: toNodeId(i) }));
+  const members = segment.members.map((member, i) => ({ ...member, node: toNodeId(i) }));
   const differing = members.filter(({ id }) => overrides?.has(id));
   const memberOverrides = Object.fromEntries(
     differing.map(({ node, id }) => [node, overrides!.get(id)!]),
   );
 
-  const cluster = deriveEpisodeInitialState(episode, tickMs * electionTick);
+  const cluster = deriveSegmentInitialState(segment, tickMs * electionTick);
   const voters = members.filter(({ isVoter }) => isVoter).map(({ node }) => node);
-  const restarted = findMemberRestartedInEpisode(episode);
+  const restarted = findMemberRestartedInSegment(segment);
   const when = restarted === undefined ? "before an election" : `after ${restarted.name} restarted`;
   return {
     name: "from-logs",
@@ -109,6 +109,6 @@ export function deriveScenario(episode: LogEpisode, { timers, overrides }: Episo
     cluster,
     ...(voters.length < cluster.length && { voters }),
     ...(differing.length > 0 && { memberOverrides }),
-    ...(episode.queuesWhileDown && { queuesWhileDown: true }),
+    ...(segment.queuesWhileDown && { queuesWhileDown: true }),
   };
 }

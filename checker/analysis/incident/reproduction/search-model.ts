@@ -10,7 +10,7 @@ import {
 } from "#model/cluster/config.ts";
 import { zeroFaultBudgets } from "#model/cluster/scenarios/budgets.ts";
 import type { Scenario } from "#model/cluster/scenarios/scenarios.ts";
-import { toNodeId } from "./episodes.ts";
+import { toNodeId } from "./segments.ts";
 
 /** A budget that is never exhausted. */
 const unlimited = 1_000_000;

@@ -10,7 +10,7 @@
  */
 
 import type { Scenario } from "#model/cluster/scenarios/scenarios.ts";
-import type { LogEpisode, MemberIndex } from "./episodes.ts";
+import type { LogSegment, MemberIndex } from "./segments.ts";
 import { indexLoggedMessages, type LoggedArrival } from "./logged-messages.ts";
 
 /** The members on the other side than the leader. It is empty if there is no split. */
@@ -25,13 +25,13 @@ export const crossesSplit = (split: Split, from: MemberIndex, to: MemberIndex): 
 const healingTicks = 4;
 const minSideSize = 2;
 
-export function findSplit(episode: LogEpisode, { cluster = [], tickMs }: Scenario): Split {
+export function findSplit(segment: LogSegment, { cluster = [], tickMs }: Scenario): Split {
   const leader = cluster.findIndex(({ role }) => role === "leader");
   if (leader === -1) return noSplit;
 
   const timeOf = ({ line, member }: LoggedArrival) =>
-    (line.line.timestamp?.ms ?? Infinity) + episode.members[member]!.clockOffset.estimateMs;
-  const { arrivals } = indexLoggedMessages(episode);
+    (line.line.timestamp?.ms ?? Infinity) + segment.members[member]!.clockOffset.estimateMs;
+  const { arrivals } = indexLoggedMessages(segment);
   const contact = arrivals.find(({ from, member }) => from === leader || member === leader);
   const endMs = contact === undefined ? Infinity : timeOf(contact) - healingTicks * tickMs;
 

@@ -7,7 +7,7 @@
  */
 
 import { costs, type Choice } from "./choice.ts";
-import type { MemberIndex } from "./episodes.ts";
+import type { MemberIndex } from "./segments.ts";
 import { isRunning, type GuidedExecution } from "./guided-execution.ts";
 
 export function listTicks(execution: GuidedExecution): Choice[] {
@@ -76,7 +76,7 @@ function guessTickCycle({ members, context }: GuidedExecution): MemberIndex[] {
   const candidates: { member: MemberIndex; position: number }[] = [];
   const leaseHolders: MemberIndex[] = [];
   for (const [member, { node }] of members.entries()) {
-    const first = context.episode.members[member]!.lines?.[0];
+    const first = context.segment.members[member]!.lines?.[0];
     if (node.role === "leader") leaders.push(member);
     else if (first?.kind === "startingElection")
       candidates.push({ member, position: first.position });

@@ -17,7 +17,7 @@
  */
 
 import { DifferenceBoundMatrix } from "./clock-zone.ts";
-import type { EpisodeMember, LineReference, LogEpisode, MemberIndex } from "./episodes.ts";
+import type { SegmentMember, LineReference, LogSegment, MemberIndex } from "./segments.ts";
 import type { LogLineToReproduce } from "./expected-lines.ts";
 import {
   computeLineTiming,
@@ -55,21 +55,21 @@ export interface ExecutionTime {
 type LowerBound = readonly [after: Variable, ms: number];
 
 /** An execution starts `leadTicks` ticks before a member logs `line`. */
-export interface EpisodeOrigin {
+export interface SegmentOrigin {
   readonly member: MemberIndex;
   readonly line: LogLineToReproduce;
   readonly leadTicks: number;
 }
 
 /** Constrains the times of an execution's steps by the tick interval and the log timestamps. */
-export class EpisodeTimingConstraints {
+export class SegmentTimingConstraints {
   readonly toleranceMs: number;
-  readonly #members: readonly EpisodeMember[];
+  readonly #members: readonly SegmentMember[];
   readonly #assumptions: TimingAssumptions;
   readonly #tickMs: number;
   readonly #lineTimings: readonly LineTiming[];
 
-  constructor({ members }: LogEpisode, assumptions: TimingAssumptions) {
+  constructor({ members }: LogSegment, assumptions: TimingAssumptions) {
     this.toleranceMs = assumptions.toleranceMs;
     this.#members = members;
     this.#assumptions = assumptions;
@@ -80,7 +80,7 @@ export class EpisodeTimingConstraints {
   }
 
   /** Returns the timing before the first step. */
-  begin(origin: EpisodeOrigin, isRunning: readonly boolean[]): ExecutionTime {
+  begin(origin: SegmentOrigin, isRunning: readonly boolean[]): ExecutionTime {
     const zone = DifferenceBoundMatrix.unconstrained(clockZero(this.#members.length));
     zone.constrain(now, start, 0, 0);
     this.#relateClocks(zone);
@@ -137,15 +137,17 @@ export class EpisodeTimingConstraints {
 
   /** Returns the timing in which a member starts or resumes in the latest step. */
   startTicking(time: ExecutionTime, member: MemberIndex): ExecutionTime {
-    const { isPunctual } = this.#assumptions;
+    const { assumesPreciseClocks } = this.#assumptions;
     const firstTick = time.zone.size;
     const zone = time.zone.withVariable();
 
     // The first tick comes within one interval. If it is read from a timestamp, it may be late by the
     // tolerance.
-    const maxWaitMs = this.#tickMs + (isPunctual ? this.toleranceMs : 0);
+    const maxWaitMs = this.#tickMs + (assumesPreciseClocks ? this.toleranceMs : 0);
     zone.constrain(firstTick, now, 0, maxWaitMs);
-    const loggedTickMs = isPunctual ? this.#findLoggedTickMs(member, time.cursors[member]!) : null;
+    const loggedTickMs = assumesPreciseClocks
+      ? this.#findLoggedTickMs(member, time.cursors[member]!)
+      : null;
     if (loggedTickMs !== null)
       this.#alignFirstTick(zone, firstTick, clockZero(member), loggedTickMs, maxWaitMs);
 
@@ -282,9 +284,9 @@ export class EpisodeTimingConstraints {
     }
   }
 
-  #assumeOffset(member: MemberIndex): EpisodeMember["clockOffset"] {
+  #assumeOffset(member: MemberIndex): SegmentMember["clockOffset"] {
     const offset = this.#members[member]!.clockOffset;
-    if (!this.#assumptions.isPunctual) return offset;
+    if (!this.#assumptions.assumesPreciseClocks) return offset;
     const mayAgree = Math.abs(offset.estimateMs) <= offset.errorMs;
     return { estimateMs: mayAgree ? 0 : offset.estimateMs, errorMs: 0 };
   }

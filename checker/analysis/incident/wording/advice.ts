@@ -1,6 +1,6 @@
 /**
- * Words a change of settings in two parts. The *fix* says what to change, and stands at the top of the answer.
- * The *steps* say how to get there, and follow the story:
+ * Describes a change of settings in two parts. The *fix* says what to change, and stands at the top of the report.
+ * The *steps* say how to get there, and follow the timeline:
  *
  *     Fix  Enable PreVote, so that a member raises its term only if it could win.
  *          Set --pre-vote on every member.
@@ -65,7 +65,7 @@ export function describeChanges(
 
 /** A flag that etcd ignores leaves the fault in place, and one that it refuses keeps the member down. */
 const whereToSet =
-  "Put a setting where the member has its others: in flags, in ETCD_ variables or in its --config-file. etcd ignores flags if it has that file, and does not start if a flag repeats a variable.";
+  "Make the change where the member is configured today: in flags, in ETCD_ variables or in its --config-file. etcd ignores flags if it has a config file, and does not start if a flag repeats a variable.";
 
 export const upgradeGuideUrl = "https://etcd.io/docs/latest/upgrades/";
 
@@ -87,7 +87,7 @@ function describeChange(change: AdvisedChange): string {
     case "equalTimers":
       return `Once every member has PreVote, and no sooner, give them all ${sameTimers}.`;
     case "defaultTimers":
-      return "etcd's default timers would shorten such an outage, but not prevent it. With them, a slow disk or network deposes a healthy leader sooner.";
+      return "etcd's default timers would shorten such an outage, but not prevent it. With them, a slow disk or network causes a needless election sooner.";
   }
 }
 

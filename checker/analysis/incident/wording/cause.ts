@@ -1,5 +1,5 @@
 /**
- * Words the cause of an outage, and the settings that had a part in it. For example:
+ * Describes the cause of an outage, and the settings that had a part in it. For example:
  *
  *     c timed out and got a higher term (4 > 3), which deposed the leader, a.
  *     PreVote is off on c, but on at a and b.
@@ -7,7 +7,7 @@
 
 import { compact, isEqual, partition, uniq, uniqWith } from "es-toolkit";
 
-import type { Absence } from "#checker/analysis/incident/explain/absences.ts";
+import type { Downtime } from "#checker/analysis/incident/explain/downtimes.ts";
 import type { Analysis } from "#checker/analysis/incident/explain/analysis.ts";
 import type { Removal } from "#checker/analysis/incident/explain/membership-changes.ts";
 import type { ExplainedOutage } from "#checker/analysis/incident/explain/outages.ts";
@@ -28,7 +28,7 @@ import { formatDuration, formatList } from "#traces/util/format.ts";
 import { describeReports } from "./connections.ts";
 import { citeFacts, citeLines, formatAtTime, formatMembers, formatStall } from "./statement.ts";
 
-/** Words the lines that tell why the leader was silent, or returns null if there are none. */
+/** Describes the lines that tell why the leader was silent, or returns null if there are none. */
 export function describeEvidence({ evidence, formerLeader }: ExplainedOutage): Statement | null {
   const [fact] = evidence;
   if (fact === undefined) return null;
@@ -77,15 +77,17 @@ function describeTrigger(outage: ExplainedOutage): Statement {
     case "disruption":
       return describeDisruption(cause);
     case "noQuorum":
-      return describeLostQuorum(cause.absences, outage);
+      return describeLostQuorum(cause.downtimes, outage);
     case "handover": {
       const { campaign, stop } = cause;
       if (stop === undefined)
-        return citeFacts(`The ${leader} handed over to ${campaign.member}.`, [campaign]);
-      return citeFacts(`The ${leader} was stopped, and handed over to ${campaign.member}.`, [
-        stop,
-        campaign,
-      ]);
+        return citeFacts(`The ${leader} transferred its leadership to ${campaign.member}.`, [
+          campaign,
+        ]);
+      return citeFacts(
+        `The ${leader} was stopped, and transferred its leadership to ${campaign.member}.`,
+        [stop, campaign],
+      );
     }
     case "unfinishedHandover":
       return citeFacts(`The ${leader} asked ${cause.campaign.member} to take over.`, [
@@ -116,7 +118,7 @@ function describeTrigger(outage: ExplainedOutage): Statement {
       const { receipt } = cause;
       if (receipt.kind === "deposed")
         return citeFacts(
-          `A higher term from ${receipt.from} deposed the leader, ${receipt.member}.`,
+          `A higher term from ${receipt.from} forced the leader, ${receipt.member}, to step down.`,
           [receipt],
         );
       return citeFacts(`${receipt.member} heard of a higher term from ${receipt.from}.`, [receipt]);
@@ -133,14 +135,14 @@ function describeTrigger(outage: ExplainedOutage): Statement {
 }
 
 function describeDisruption(disruption: Disruption): Statement {
-  const { member, deposal, before, rejoin, obstruction } = disruption;
+  const { member, stepDown, before, rejoin, obstruction } = disruption;
   const rise =
     selectFacts(before, "campaign", "enteredTerm", "started").findLast(
-      ({ term }) => term === deposal.term,
+      ({ term }) => term === stepDown.term,
     ) ?? before.at(-1)!;
-  const facts = uniq(compact([rise, rejoin, deposal, obstruction]));
+  const facts = uniq(compact([rise, rejoin, stepDown, obstruction]));
   const verb = rejoin === null ? "reached" : "rejoined with";
-  const text = `${member} ${verb} a higher term (${deposal.term} > ${deposal.oldTerm}), which deposed the leader, ${deposal.member}.`;
+  const text = `${member} ${verb} a higher term (${stepDown.term} > ${stepDown.oldTerm}), which forced the leader, ${stepDown.member}, to step down.`;
   if (obstruction === null) return citeFacts(text, facts);
   return citeFacts(
     `${text} It could not win with its stale log, but kept disrupting the elections.`,
@@ -149,9 +151,9 @@ function describeDisruption(disruption: Disruption): Statement {
 }
 
 /** A firewall can refuse connections too, so a refusal is not called an exit. */
-function describeLostQuorum(absences: readonly Absence[], outage: ExplainedOutage): Statement {
+function describeLostQuorum(downtimes: readonly Downtime[], outage: ExplainedOutage): Statement {
   const [refusing, exited] = partition(
-    absences,
+    downtimes,
     ({ evidence }) => evidence.kind === "disconnected",
   );
   const clauses = compact([
@@ -159,9 +161,9 @@ function describeLostQuorum(absences: readonly Absence[], outage: ExplainedOutag
     refusing.length > 0 && `${formatMembers(refusing)} closed or refused connections`,
   ]);
 
-  const evidence = absences.map((absence) => absence.evidence);
+  const evidence = downtimes.map((downtime) => downtime.evidence);
   const survivors = outage.members.filter((name) =>
-    absences.every(({ member }) => member !== name),
+    downtimes.every(({ member }) => member !== name),
   );
   const isCertain = outage.isClusterWide || refusing.length === 0 || survivors.length === 0;
   const result = isCertain ? "no quorum" : `${formatList(survivors.toSorted())} without a quorum`;

@@ -1,5 +1,5 @@
 /**
- * Words the *reports* of members that they cannot reach a peer. For example:
+ * Describes the *reports* of members that they cannot reach a peer. For example:
  *
  *     a closed or refused connections from b and c at 10:41:07.
  *     a and b lost contact with c and d between 10:41:07 and 10:41:09.

@@ -3,7 +3,7 @@
 import { compact, sumBy } from "es-toolkit";
 
 import type { Analysis } from "#checker/analysis/incident/explain/analysis.ts";
-import { endsInLaterTerm } from "#checker/analysis/incident/explain/around-holes.ts";
+import { endsInLaterTerm } from "#checker/analysis/incident/explain/around-gaps.ts";
 import { doOthersKeepLeader } from "#checker/analysis/incident/explain/disruption.ts";
 import type { MatchResult } from "#checker/analysis/incident/explain/match.ts";
 import { findInvariantViolationsInLogs } from "#checker/analysis/incident/invariants/log-invariants.ts";
@@ -18,11 +18,11 @@ import { toPlainLine } from "#traces/util/escape.ts";
 import { hideLocalPaths } from "#traces/util/files.ts";
 import { quorateVersion } from "#traces/util/version.ts";
 import { describeSettingDifference, describeEvidence, describeLaterPreVote } from "./cause.ts";
-import { describeCircumstances } from "./circumstances.ts";
+import { describeContext } from "./context.ts";
 import { describeClockDifferences } from "./clocks.ts";
 import { composeAdvice } from "./fix.ts";
 import {
-  describeEffectsOfHoles,
+  describeEffectsOfGaps,
   findMissingRecovery,
   listSignsOfUnseenOutage,
   listMissingLines,
@@ -32,12 +32,12 @@ import { listLastFacts } from "./last-facts.ts";
 import { describeMatch, listAssumptions } from "./match.ts";
 import { summarizeOutage } from "./outage.ts";
 import { citeFacts, formatTimeRange } from "./statement.ts";
-import { tellStory } from "./story.ts";
+import { listPhases } from "./phases.ts";
 import { listUnexplained } from "./unexplained.ts";
 import { describeLongerStalls, listWarnings } from "./warnings.ts";
 
 /**
- * Returns the report without its remedies. It is meant to be shared, so it has no local paths.
+ * Returns the report without its mitigations. It is meant to be shared, so it has no local paths.
  *
  * @param search - The result of the search for a trace, or null if there was none.
  */
@@ -47,19 +47,17 @@ export function describeAnalysis(analysis: Analysis, search: MatchResult | null)
   const match = search?.kind === "found" ? search : null;
 
   const missingLines = listMissingLines(history);
-  const { violations, doubt } = findInvariantViolationsInLogs(history);
-  const hasDoubt = violations.length === 0 && doubt !== null;
-  if (hasDoubt) missingLines.push(citeFacts(`${doubt}.`, []));
-  missingLines.push(...describeEffectsOfHoles(analysis));
-  // Unlike a hole, these do not show where the lines are missing.
-  const lacksLines = hasDoubt || findUnloggedMessage(history.members) !== undefined;
+  const { violations, unknownReason } = findInvariantViolationsInLogs(history);
+  const isUndecided = violations.length === 0 && unknownReason !== null;
+  if (isUndecided) missingLines.push(citeFacts(`${unknownReason}.`, []));
+  missingLines.push(...describeEffectsOfGaps(analysis));
+  // Unlike a gap, these do not show where the lines are missing.
+  const lacksLines = isUndecided || findUnloggedMessage(history.members) !== undefined;
   const unexplained = listUnexplained(analysis, violations);
   if (outages.length + withheld.length + unexplained.length === 0 && !isFiltered)
     missingLines.push(...listSignsOfUnseenOutage(logs));
   const circumstances =
-    outage === null
-      ? []
-      : [...describeCircumstances(outage, logs), ...describeLaterPreVote(analysis)];
+    outage === null ? [] : [...describeContext(outage, logs), ...describeLaterPreVote(analysis)];
   const evidence = outage && describeEvidence(outage);
   const lastFacts = history.reset === null && !isFiltered ? listLastFacts(logs) : [];
   const findings = {
@@ -69,7 +67,7 @@ export function describeAnalysis(analysis: Analysis, search: MatchResult | null)
     explained: outage && outages.indexOf(outage),
     warnings: listWarnings(analysis, compact([evidence, ...circumstances, ...lastFacts])),
   };
-  const chapters = outage === null ? [] : tellStory(outage, match?.trace ?? null);
+  const phases = outage === null ? [] : listPhases(outage, match?.trace ?? null);
   // Beside another problem, a member that finds no leader is a symptom, which PreVote would not cure.
   const pending = analysis.pending.filter(
     (each) => unexplained.length === 0 && doOthersKeepLeader(each, logs),
@@ -81,7 +79,7 @@ export function describeAnalysis(analysis: Analysis, search: MatchResult | null)
     version: 11,
     quorateVersion,
     title: toPlainLine(
-      `${nameRelease(analysis)}: ${composeAnswer({ ...findings, lastFacts }, analysis)}`,
+      `${nameRelease(analysis)}: ${composeHeadline({ ...findings, lastFacts }, analysis)}`,
     ),
     files: history.sources.map(({ file }) => file),
     ...findings,
@@ -94,7 +92,7 @@ export function describeAnalysis(analysis: Analysis, search: MatchResult | null)
     circumstances,
     fixes,
     steps,
-    story: chapters.map(({ text, facts, lines }) => ({
+    story: phases.map(({ text, facts, lines }) => ({
       time: formatTimeRange(facts),
       ...citeFacts(text, facts, lines),
     })),
@@ -115,7 +113,7 @@ function nameRelease({ settings, logs }: Analysis): string {
   return version ? `etcd ${version}` : "etcd";
 }
 
-function composeAnswer(
+function composeHeadline(
   findings: Pick<
     IncidentReport,
     "unexplained" | "gaps" | "outages" | "explained" | "warnings" | "lastFacts"
@@ -130,7 +128,7 @@ function composeAnswer(
     return withheld.length > 0 ? `${text}. Missing lines may hide a worse outage.` : text;
   }
   if (withheld.some((outage) => endsInLaterTerm(outage, logs)))
-    return "a leader lost its office, but these logs are too incomplete to tell more.";
+    return "the leader changed, but these logs are too incomplete to tell more.";
   if (gaps.length > 0) return "these logs are too incomplete to tell whether a leader was lost.";
   if (warnings.length > 0 || lastFacts.length > 0)
     return "no line shows the loss of a leader, but some show other trouble.";
@@ -156,7 +154,7 @@ export function listNumberedOutages({ outages }: IncidentReport): Statement[] {
     .map(({ text, lines }, i) => ({ text: `${i + 1}. ${text}`, lines }));
 }
 
-/** Returns a text such as "10:41:08: no stable leader for 3 ms. The leader, a, handed over to b." */
+/** Returns a text such as "10:41:08: no stable leader for 3 ms. The leader, a, transferred its leadership to b." */
 const introduceOutage = ({ time, text, evidence, cause }: OutageSummary): Statement => ({
   text: compact([`${time ?? "Undated"}: ${text}.`, evidence?.text, cause.text]).join(" "),
   lines: [...(evidence?.lines ?? []), ...cause.lines],

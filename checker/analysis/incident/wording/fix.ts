@@ -13,7 +13,7 @@ import { listRepeatedDisruptors } from "#checker/analysis/incident/explain/disru
 import { selectDecisiveStalls } from "#checker/analysis/incident/explain/evidence.ts";
 import { selectFacts, type Fact } from "#checker/analysis/incident/explain/facts.ts";
 import type { Logs } from "#checker/analysis/incident/explain/logs.ts";
-import { findLeadInMs, listStalls } from "#checker/analysis/incident/explain/outage.ts";
+import { findEarliestFaultMs, listStalls } from "#checker/analysis/incident/explain/outage.ts";
 import { findSlowRoundTrips } from "#checker/analysis/incident/explain/round-trips.ts";
 import { resolveSettings, type Settings } from "#checker/analysis/incident/explain/settings.ts";
 import { listReleases } from "#checker/analysis/logs/history/settings.ts";
@@ -57,7 +57,8 @@ function adviseOnDisks(analysis: Analysis): string | null {
 function listDiskStalls({ outage, logs }: Analysis, end: "trigger" | "last"): Fact[] {
   if (outage === null || outage.cause.kind === "handover") return [];
   // The reply that deposes a leader is sent only after the wait.
-  const startMs = outage.cause.kind === "disruption" ? findLeadInMs(outage) : outage.first.timeMs;
+  const startMs =
+    outage.cause.kind === "disruption" ? findEarliestFaultMs(outage) : outage.first.timeMs;
   const stalls = [...outage.evidence, ...listStalls(startMs, outage[end].timeMs, logs)];
   const ofDisks = selectFacts(stalls, "stalled").filter(({ isDisk }) => isDisk);
   const isDecisive =
@@ -81,7 +82,7 @@ function adviseOnSettings(analysis: Analysis): Advice {
   if (changes.length === 0) return noAdvice;
 
   // A fast member can block all elections until it has the change, so it must not be left for later.
-  const blocker = findBlocker(disruptors, changes, analysis);
+  const blocker = findBlockingMember(disruptors, changes, analysis);
   const first = uniq(compact([blocker, ...fastMembers]));
   return describeChanges(changes, first, findMissingLeader(blocker, analysis));
 }
@@ -142,7 +143,7 @@ function listFastMembers({ processes }: Settings): string[] {
  * Returns the one member that keeps the cluster without a leader, if its restart with the changes ends that.
  * No member is healthy until then, and restarting another would only prolong the outage.
  */
-function findBlocker(
+function findBlockingMember(
   disruptors: string[],
   changes: AdvisedChange[],
   { outage }: Analysis,

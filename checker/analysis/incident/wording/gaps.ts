@@ -16,7 +16,7 @@ import {
   lacksInfoLevel,
   listFilteredDespiteCuts,
   listUnexplainedStepDowns,
-} from "#checker/analysis/incident/explain/holes.ts";
+} from "#checker/analysis/incident/explain/log-gaps.ts";
 import { leaveNoQuorum, type Logs } from "#checker/analysis/incident/explain/logs.ts";
 import { readAddedMember } from "#checker/analysis/incident/explain/membership-changes.ts";
 import { findInitialLeader, type Outage } from "#checker/analysis/incident/explain/outage.ts";
@@ -101,13 +101,13 @@ export function listMissingLines(history: LogHistory): Statement[] {
   return gaps;
 }
 
-/** Says what the holes have cost. */
-export function describeEffectsOfHoles({ outage, withheld }: Analysis): Statement[] {
+/** Says what the gaps have cost. */
+export function describeEffectsOfGaps({ outage, withheld }: Analysis): Statement[] {
   const gaps: Statement[] = [];
-  if (outage?.lastBeyondHole !== undefined) {
-    const { last, lastBeyondHole } = outage;
-    const text = `A missing line may name a leader, so the outage is told only as far as the line${formatAtTime(last)}. It may have lasted until the one${formatAtTime(lastBeyondHole)}, or longer.`;
-    gaps.push(citeFacts(text, uniq([last, lastBeyondHole])));
+  if (outage?.lastBeyondGap !== undefined) {
+    const { last, lastBeyondGap } = outage;
+    const text = `A missing line may name a leader, so the report covers the outage only up to the line${formatAtTime(last)}. It may have lasted until the one${formatAtTime(lastBeyondGap)}, or longer.`;
+    gaps.push(citeFacts(text, uniq([last, lastBeyondGap])));
   }
 
   const triggers = withheld.map(({ trigger }) => trigger);
@@ -126,17 +126,17 @@ export function findMissingRecovery(outages: readonly Outage[], logs: Logs): Sta
   if (outages.length === 0 || outages.some(({ isOngoing }) => isOngoing)) return [];
   const named = logs.facts.findLast((fact) => leaderOf(fact) !== null);
   // These need not belong to an outage, because a member's is left out if it is brief, or outlasts an election.
-  const doubts = logs.facts.filter(
+  const leaderlessFacts = logs.facts.filter(
     (fact) =>
       fact.timeMs > (named?.timeMs ?? -Infinity) && lacksLeader(fact) && fact.kind !== "started",
   );
-  const last = doubts.at(-1);
+  const last = leaderlessFacts.at(-1);
   if (last === undefined) return findMissingQuorum(logs);
 
   // A leader that nobody disturbs has no reason to say again that it leads. But only its own log shows
   // that it stayed, because another member may be a learner, which never campaigns.
   const leader = named === undefined ? findInitialLeader(logs) : leaderOf(named);
-  const evidence = doubts.filter(({ member }) => member === last.member);
+  const evidence = leaderlessFacts.filter(({ member }) => member === last.member);
   if (doOthersKeepLeader({ member: last.member, evidence }, logs, compact([leader]))) return [];
   const text = "No line names a leader after this one, so the cluster may have none.";
   return [citeFacts(text, [last])];
@@ -151,14 +151,14 @@ export const listSignsOfUnseenOutage = (logs: Logs): Statement[] =>
     ? [
         ...findPartialElection(logs),
         ...findMissingQuorum(logs),
-        ...findDoubtfulStarts(logs),
+        ...findStartsWithoutData(logs),
         ...findStartsWithoutLeader(logs),
       ]
     : [];
 
 /** A quiet leader's log need not say that it leads, so its exit opens no outage. */
 function findMissingQuorum(logs: Logs): Statement[] {
-  const gone = logs.absences.filter(({ endMs }) => endMs === Infinity);
+  const gone = logs.downtimes.filter(({ endMs }) => endMs === Infinity);
   if (
     !leaveNoQuorum(
       gone.map(({ member }) => member),
@@ -177,7 +177,7 @@ function findMissingQuorum(logs: Logs): Statement[] {
 }
 
 /** Members that have lost their disks look like a new cluster, until the log of another shows the old one. */
-function findDoubtfulStarts({ history, facts, listFacts, nameOf }: Logs): Statement[] {
+function findStartsWithoutData({ history, facts, listFacts, nameOf }: Logs): Statement[] {
   const empty = listFacts("started").filter(({ term }) => term === 0);
   if (empty.length >= history.members.length + history.absent.length) return [];
   const starts = empty.filter(({ source }) => !wasAdded(source.member.id, history));

@@ -16,7 +16,7 @@ import {
   type Fact,
   type FactOf,
 } from "#checker/analysis/incident/explain/facts.ts";
-import { findEndOfHolesMs } from "#checker/analysis/incident/explain/holes.ts";
+import { findEndOfGapsMs } from "#checker/analysis/incident/explain/log-gaps.ts";
 import type { Logs } from "#checker/analysis/incident/explain/logs.ts";
 import type { Statement } from "#checker/analysis/incident/schema.ts";
 import type { LogLine } from "#checker/analysis/logs/history/history.ts";
@@ -37,13 +37,13 @@ const kinds = [
 ] as const;
 
 export function listLastFacts(logs: Logs): Statement[] {
-  const { history, facts, holes, listFactsOf, nameOf } = logs;
+  const { history, facts, logGaps, listFactsOf, nameOf } = logs;
   const names = uniq([...history.members, ...history.absent].map(({ id }) => nameOf(id)));
   const members = names.flatMap((name) => {
     const own = listFactsOf(name);
     const last = findLastEvent(name, logs);
     // If lines are missing after that event, it may not be the member's last.
-    if (findEndOfHolesMs(holes, name) > (last?.source.timeMs ?? -Infinity)) return [];
+    if (findEndOfGapsMs(logGaps, name) > (last?.source.timeMs ?? -Infinity)) return [];
     return { name, last, reports: listLaterReports(name, own, facts) };
   });
 

@@ -1,4 +1,4 @@
-/** Words the result of the search for a trace, and every guess on which the answer rests. */
+/** Describes the result of the search for a trace, and every guess on which the report rests. */
 
 import { compact, uniq } from "es-toolkit";
 
@@ -7,9 +7,9 @@ import type { Logs } from "#checker/analysis/incident/explain/logs.ts";
 import type { Match, MatchResult } from "#checker/analysis/incident/explain/match.ts";
 import { listStatedVersions, type Settings } from "#checker/analysis/incident/explain/settings.ts";
 import {
-  listEpisodeLines,
+  listSegmentLines,
   minTraceMembers,
-} from "#checker/analysis/incident/reproduction/episodes.ts";
+} from "#checker/analysis/incident/reproduction/segments.ts";
 import type { Statement } from "#checker/analysis/incident/schema.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { maxClusterSize } from "#traces/format/model-schema.ts";
@@ -24,7 +24,7 @@ export function describeMatch(result: MatchResult, logs: Logs): Statement {
       return citeLines(describeMatchedLines(result, logs), []);
     case "notSought":
       return citeLines(
-        "No trace was sought. The search needs an election, and earlier lines that show the members agreeing on a leader.",
+        "The model was not searched for a matching trace. That needs an election, and earlier lines that show the members agreeing on a leader.",
         [],
       );
     case "unsupportedSize":
@@ -32,21 +32,21 @@ export function describeMatch(result: MatchResult, logs: Logs): Statement {
     case "stopped":
       return citeLines("The search for a trace reached its limit of time or memory.", []);
     case "notFound": {
-      const text = `No trace was found. The best matches ${result.matchedLines} of ${result.lines} election log lines.`;
+      const text = `The model did not reproduce the outage. Its best trace matches ${result.matchedLines} of ${result.lines} election log lines.`;
       return citeLines(text, compact([result.blockingLine]));
     }
   }
 }
 
 /** Of a long outage, only a part is matched, so the sentence names both ends. */
-function describeMatchedLines({ trace, episode }: Match, { order }: Logs): string {
+function describeMatchedLines({ trace, segment }: Match, { order }: Logs): string {
   const count = formatCountWithNoun(trace.history!.matchedLines, "election log line");
   const times = compact(
-    listEpisodeLines(episode).map(({ position }) => formatTime({ source: order.all[position]! })),
+    listSegmentLines(segment).map(({ position }) => formatTime({ source: order.all[position]! })),
   );
   const [first, last] = [times[0], times.at(-1)];
-  if (first === undefined) return `A trace matches ${count}.`;
-  return `A trace matches all ${count} ${first === last ? `at ${first}` : `from ${first} to ${last}`}.`;
+  if (first === undefined) return `The model reproduces ${count}.`;
+  return `The model reproduces all ${count} ${first === last ? `at ${first}` : `from ${first} to ${last}`}.`;
 }
 
 export function listAssumptions(
@@ -91,9 +91,9 @@ function describeFaults({ steps }: Trace): string | null {
   const members = uniq(faults.map(({ member }) => member)).sort();
   const losses = steps.filter(({ action }) => action.kind === "lose").length;
   const assumptions = compact([
-    members.length > 0 && `a time in which ${formatList(members)} cannot be reached`,
+    members.length > 0 && `a period in which ${formatList(members)} could not be reached`,
     losses > 0 && formatCountWithNoun(losses, "lost message"),
   ]);
   if (assumptions.length === 0) return null;
-  return `The trace has ${formatList(assumptions)}. Other faults may print the same lines.`;
+  return `The matching trace includes ${formatList(assumptions)}. Other faults could produce the same log lines.`;
 }

@@ -1,4 +1,4 @@
-/** Words the table "What would have helped", and what it rests on. */
+/** Describes the table "What would have helped", and what it rests on. */
 
 import { compact, pick, sumBy } from "es-toolkit";
 
@@ -17,12 +17,12 @@ import {
 import { describeChanges } from "./advice.ts";
 
 /**
- * @param remedies - The first is the cluster as it was.
+ * @param mitigations - The first is the cluster as it was.
  * @param cluster - The advice that follows from its logs alone, and whether every member has PreVote. If the
  *   cause is unknown, it may be a slow disk, which shorter timers would make worse.
  */
 export function describeMitigations(
-  remedies: readonly CheckedMitigation[],
+  mitigations: readonly CheckedMitigation[],
   cluster: {
     readonly fixes: readonly string[];
     readonly hasPreVote: boolean;
@@ -31,42 +31,42 @@ export function describeMitigations(
     readonly outageLength?: string | undefined;
   },
 ): MitigationTable {
-  const asItWas = remedies[0]!;
-  const safety = judgeSafety(remedies);
-  const latencyMs = remedies.find(({ recovery }) => recovery !== undefined)?.recovery?.latencyMs;
-  const timersHelp = doDefaultTimersHelp(remedies);
+  const unchanged = mitigations[0]!;
+  const safety = judgeSafety(mitigations);
+  const latencyMs = mitigations.find(({ recovery }) => recovery !== undefined)?.recovery?.latencyMs;
+  const timersHelp = doDefaultTimersHelp(mitigations);
   const advisesTimers =
     timersHelp && cluster.hasPreVote && !cluster.isCauseUnknown && cluster.fixes.length === 0;
   const advice = advisesTimers ? describeChanges([{ kind: "defaultTimers" }]) : null;
   return {
-    rows: remedies.map(toRow),
+    rows: mitigations.map(toRow),
     safety: safety.verdict,
-    chance: describeChance(asItWas, cluster.outageLength),
+    chance: describeChance(unchanged, cluster.outageLength),
     warning: timersHelp && !cluster.hasPreVote ? warningAboutTimers : null,
     fix: advice && advice.fixes.join(" "),
     steps: advice?.steps ?? [],
     checked: [
-      describeExtent(asItWas),
-      compact([safety.text, describeLivelock(asItWas)]).join(" "),
-      ...explainUnknownRows(remedies),
+      describeExtent(unchanged),
+      compact([safety.text, describeLivelock(unchanged)]).join(" "),
+      ...explainUnknownRows(mitigations),
     ],
     assumed: compact([
-      describeBounds(asItWas),
+      describeBounds(unchanged),
       latencyMs !== undefined &&
         `Outage times come from a simulation with ${latencyMs} ms latency.`,
-      remedies.some(({ id }) => id === "prevention") &&
+      mitigations.some(({ id }) => id === "prevention") &&
         "The last row begins with a healthy cluster, which one follower leaves and rejoins.",
     ]),
   };
 }
 
-function toRow(remedy: CheckedMitigation): MitigationRow {
-  const { id, label, variant, recovery } = remedy;
+function toRow(mitigation: CheckedMitigation): MitigationRow {
+  const { id, label, variant, recovery } = mitigation;
   return {
     id,
     label: toPlainLine(label),
     variant: variant.name,
-    ...describeWorstCase(remedy),
+    ...describeWorstCase(mitigation),
     mean: recovery === undefined ? null : describeMean(recovery),
     p99: recovery?.p99Ms ? formatSeconds(recovery.p99Ms) : null,
   };
@@ -87,18 +87,18 @@ function describeWorstCase({
 }
 
 /** An invariant that no execution puts to the test is no evidence of safety, so some other must hold. */
-function judgeSafety(remedies: readonly CheckedMitigation[]): {
+function judgeSafety(mitigations: readonly CheckedMitigation[]): {
   verdict: MitigationTable["safety"];
   text: string;
 } {
-  const results = remedies.flatMap(({ safety }) => safety);
+  const results = mitigations.flatMap(({ safety }) => safety);
   const violation = results.find(({ verdict }) => verdict === "violated");
   if (violation !== undefined)
     return { verdict: "violated", text: `${violation.property} is violated.` };
 
   const tested = results.filter(({ verdict }) => verdict !== "vacuous");
   if (tested.length === 0)
-    return { verdict: "unknown", text: "No execution puts safety to the test." };
+    return { verdict: "unknown", text: "No execution exercises the safety properties." };
   // The table has no place for a proof's bound, and its searches have instant messages, which need none.
   if (tested.every((result) => result.verdict === "holds" && !boundsNewEntries(result)))
     return { verdict: "holds", text: "Safety holds." };
@@ -127,11 +127,13 @@ function describeBounds({ stableLeader: { bounds } }: CheckedMitigation): string
 }
 
 function describeLivelock({ stableLeader: { verdict } }: CheckedMitigation): string | null {
-  return verdict === "violated" ? "Elections can repeat forever, which is a livelock." : null;
+  return verdict === "violated"
+    ? "A counterexample for the first row shows a livelock: elections repeat forever."
+    : null;
 }
 
-function explainUnknownRows(remedies: readonly CheckedMitigation[]): string[] {
-  const results = remedies.flatMap(({ stableLeader, safety }) => [stableLeader, ...safety]);
+function explainUnknownRows(mitigations: readonly CheckedMitigation[]): string[] {
+  const results = mitigations.flatMap(({ stableLeader, safety }) => [stableLeader, ...safety]);
   const reasons = results.flatMap(({ verdict, reason }) => (verdict === "unknown" && reason) || []);
   return reasons.slice(0, 1).map((reason) => `Some results are unknown: ${reason}.`);
 }
@@ -154,9 +156,9 @@ function describeChance(
 /** A change counts as helpful if it cuts the mean outage to at most this fraction. */
 const helpfulFraction = 0.8;
 
-function doDefaultTimersHelp(remedies: readonly CheckedMitigation[]): boolean {
+function doDefaultTimersHelp(mitigations: readonly CheckedMitigation[]): boolean {
   const [beforeMs, afterMs] = ["none", "timers"].map(
-    (wanted) => remedies.find(({ id }) => id === wanted)?.recovery?.meanMs?.value,
+    (wanted) => mitigations.find(({ id }) => id === wanted)?.recovery?.meanMs?.value,
   );
   return beforeMs !== undefined && afterMs !== undefined && afterMs <= helpfulFraction * beforeMs;
 }

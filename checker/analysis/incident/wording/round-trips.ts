@@ -9,7 +9,7 @@ import { minBy } from "es-toolkit";
 
 import type { Logs } from "#checker/analysis/incident/explain/logs.ts";
 import {
-  findLeadInMs,
+  findEarliestFaultMs,
   listStalls,
   type Outage,
 } from "#checker/analysis/incident/explain/outage.ts";
@@ -32,7 +32,7 @@ export function describeSlowRoundTrips(outage: Outage, logs: Logs): Statement[] 
   ];
 
   // A slow disk has a statement of its own, so there is no need to list suspects.
-  const stalls = listStalls(findLeadInMs(outage), outage.last.timeMs, logs);
+  const stalls = listStalls(findEarliestFaultMs(outage), outage.last.timeMs, logs);
   if (isNetworkSlow)
     sentences.push("The members kept running meanwhile, so the network delayed the messages.");
   else if (!stalls.some(({ isDisk }) => isDisk))

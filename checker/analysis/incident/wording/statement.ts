@@ -83,7 +83,7 @@ const maxLinesPerFile = 3;
  *
  * @param files - All files of the logs. If two have the same name, whole paths are shown.
  */
-export function formatLocations({ lines }: Statement, files: readonly string[]): string {
+function formatLocations({ lines }: Statement, files: readonly string[]): string {
   const names = files.map((file) => basename(file));
   const labels = elideCommonDomain(uniq(names).length === files.length ? names : files);
   const parts = [...Map.groupBy(lines, ({ file }) => file)].map(([file, cited]) => {

@@ -44,7 +44,7 @@ export function listUnexplained(
 
 function quoteReset({ reset }: LogHistory): Statement[] {
   if (reset === null) return [];
-  const text = `${describeReset(reset)}. Nothing later was analyzed; for that, give only the later lines.`;
+  const text = `${describeReset(reset)}. The later lines were not analyzed. To analyze them, pass them on their own.`;
   return [citeLines(text, compact([reset.line, reset.earlier]))];
 }
 

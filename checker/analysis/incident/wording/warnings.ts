@@ -1,6 +1,6 @@
 /**
- * Words what an operator should know besides the outage: a disruption that is yet to come, a routine
- * removal, a crash loop, and each stall and lost connection that the rest of the answer leaves out.
+ * Describes what an operator should know besides the outage: a disruption that is yet to come, a routine
+ * removal, a crash loop, and each stall and lost connection that the rest of the report leaves out.
  * `grep` would find those, so we must not hide them.
  */
 
@@ -25,7 +25,7 @@ import { identifyLocation, type SourceLocation } from "#traces/files/location.ts
 import { formatTimeOfDay } from "#checker/analysis/logs/history/timestamps.ts";
 import { shortenMessage } from "#checker/analysis/logs/parse/server-warnings.ts";
 import { formatDuration, formatTimesOccurred } from "#traces/util/format.ts";
-import { describeStalls, listReportsAround } from "./circumstances.ts";
+import { describeStalls, listReportsAround } from "./context.ts";
 import { describeReports, isAboutExit, type Report } from "./connections.ts";
 import {
   citeFacts,
@@ -37,20 +37,20 @@ import {
 } from "./statement.ts";
 import { quoteRemovals } from "./unexplained.ts";
 
-/** @param told - The other statements of the answer. */
-export function listWarnings(analysis: Analysis, told: readonly Statement[]): Statement[] {
+/** @param told - The other statements of the report. */
+export function listWarnings(analysis: Analysis, reported: readonly Statement[]): Statement[] {
   const { pending, outages, outage, longerStalls, logs } = analysis;
-  const citedLines = new Set(told.flatMap(({ lines }) => lines.map(identifyLocation)));
+  const citedLines = new Set(reported.flatMap(({ lines }) => lines.map(identifyLocation)));
   const isCited = (line: SourceLocation) => citedLines.has(identifyLocation(line));
   const aroundOutage = new Set(outage === null ? [] : listReportsAround(outage, logs));
-  const isTold = (report: Report) =>
+  const isReported = (report: Report) =>
     aroundOutage.has(report) || isCited(report.source.line.location);
 
   // The title names the longer stalls, so these must cite them.
   const otherStalls = logs
     .listFacts("stalled")
     .filter(({ member }) => longerStalls.every((stall) => stall.member !== member));
-  const losses = listLosses(logs).filter(({ reports }) => !reports.some(isTold));
+  const losses = listLosses(logs).filter(({ reports }) => !reports.some(isReported));
   return [
     ...pending.map(describePendingDisruption),
     ...(outages.length === 0 ? quoteRemovals(logs) : []),
@@ -63,7 +63,7 @@ export function listWarnings(analysis: Analysis, told: readonly Statement[]): St
   ];
 }
 
-/** Words the stalls that stopped the cluster for longer than the outage that is explained. */
+/** Describes the stalls that stopped the cluster for longer than the outage that is explained. */
 export function describeLongerStalls(stalls: readonly FactOf<"stalled">[]): string {
   const shortest = minBy(stalls, ({ durationMs }) => durationMs)!;
   const what =
@@ -195,6 +195,6 @@ function describePendingDisruption({ member, evidence }: PendingDisruption): Sta
     countMissedTerms(last) > evidence.length
       ? `has reached term ${last.term}, although its last entry is of term ${last.logTerm}`
       : `has raised its term at least ${formatTimesOccurred(evidence.length)} without finding a leader`;
-  const text = `${member} runs without PreVote, and ${rise}. If the others have a leader, ${member} can depose it when they are in contact again. PreVote prevents that only for the next time.`;
+  const text = `${member} runs without PreVote, and ${rise}. If the others have a leader, ${member} can force it to step down when they reconnect. Enabling PreVote does not undo that, but prevents it in the future.`;
   return citeFacts(text, uniq([evidence[0]!, last]));
 }

@@ -163,7 +163,7 @@ function drawChart(
         Each bar runs from an invocation to its completion; only the order is to scale. A failed
         operation is struck out. A dashed one (info) may take effect at any later time, or never.
         {violation !== null &&
-          " The red one cannot be placed. Gray ones are context, and other operations are omitted."}
+          " The red one cannot be linearized. Gray ones are context, and other operations are omitted."}
       </figcaption>
     </figure>
   );

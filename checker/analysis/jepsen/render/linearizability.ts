@@ -1,4 +1,4 @@
-/** Words the results of a linearizability check, for both the terminal and the HTML timeline. */
+/** Describes the results of a linearizability check, for both the terminal and the HTML timeline. */
 
 import type {
   ClientOperation,
@@ -52,10 +52,12 @@ export function formatHistoryVerdict(result: LinearizabilityResult): string {
     return `${file} is not linearizable, but it is if ${keys > 1 ? "each key" : "the register"} starts as ${abbreviate(linearizableFrom)}`;
   if (verdict === "linearizable") return `${file} is linearizable`;
   if (verdict === "not-linearizable") return `${file} is not linearizable`;
-  if (stopReason === null) return `${file} is unknown, because no operation has a result to check`;
-  if (stopReason === "interrupted") return `${file} is unknown, because the search was interrupted`;
+  if (stopReason === null)
+    return `It is unknown whether ${file} is linearizable, because no operation has a result to check`;
+  if (stopReason === "interrupted")
+    return `It is unknown whether ${file} is linearizable, because the search was interrupted`;
   const limit = limitNames[stopReason === "memory" ? fullMemory : stopReason];
-  return `${file} is unknown, because the search reached ${limit}`;
+  return `It is unknown whether ${file} is linearizable, because the search reached ${limit}`;
 }
 
 const limitNames = {
@@ -97,7 +99,7 @@ export function describeViolation(violation: LinearizabilityViolation): string {
       ? `The only possible value there was ${values}.`
       : `The possible values there were ${values}.`;
   const partial = `The possible values there included ${values}; a limit stopped the search for more.`;
-  return `The first operation that cannot be placed is ${subject}. ${complete ? possible : partial}`;
+  return `The first operation that cannot be linearized is ${subject}. ${complete ? possible : partial}`;
 }
 
 /** The columns of the table of involved operations. */

@@ -123,8 +123,8 @@ function showsStart({ raft }: MemberHistory, besideCuts: ReadonlySet<RaftLogLine
   let followerTerm = 0;
   // The last line may be the end of an excerpt.
   for (const [i, { parsed, location, followsDroppedLines }] of raft.slice(0, -1).entries()) {
-    const mayFollowHole = followsDroppedLines || location.file !== raft[i - 1]?.location.file;
-    if (mayFollowHole || (parsed.kind.startsWith("became") && parsed.kind !== "becameFollower"))
+    const mayFollowGap = followsDroppedLines || location.file !== raft[i - 1]?.location.file;
+    if (mayFollowGap || (parsed.kind.startsWith("became") && parsed.kind !== "becameFollower"))
       followerTerm = 0;
     if (parsed.kind !== "becameFollower") continue;
     if (parsed.fields.term === followerTerm && !besideCuts.has(raft[i]!)) return true;

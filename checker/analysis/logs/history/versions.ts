@@ -3,7 +3,7 @@
 import { newestRelease } from "#model/cluster/variants/releases.ts";
 import { isMessageType, isResponseType } from "#model/raft/message.ts";
 import type { ParsedRaftLine } from "#traces/format/raft-lines.ts";
-import { type LoggedServerSettings, type MemberHistory } from "./history.ts";
+import type { LoggedServerSettings, MemberHistory } from "./history.ts";
 
 /**
  * Tests whether `line` names as the leader a member from which `cause` reports only a response:

@@ -169,7 +169,7 @@ const programName = /\s(?:etcd2|(?!\S*etcd)[\w.@-]*[a-z])\[\d+\]: /;
 /** Matches the rest of a 12-hour time that runs into the next word. */
 const halfOfDay = /\b[AP]M(?=\w)/g;
 
-/** Words end at spaces, brackets, quotes and colons. A port stays with its host, as in `etcd:2379`. */
+/** Describes end at spaces, brackets, quotes and colons. A port stays with its host, as in `etcd:2379`. */
 const wordSeparator = /[\s|<>"'`()[\]{},;=\\]+|:(?=\D|$|\d+:)/;
 
 /** Picks the word that is most likely a host's name, from a prefix without its timestamps. */

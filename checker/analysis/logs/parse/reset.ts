@@ -35,7 +35,7 @@ export function cutAtReset(whole: Members): { members: Members; reset: Reset | n
     ...whole.flatMap(listRecoveries),
     ...whole.flatMap((member) => findEmptyRestart(member, whole) ?? []),
     ...listStartsInOtherClusters(whole),
-    ...listStrangers(whole),
+    ...listMembersOfOtherClusters(whole),
   ];
   const [first] = sortBy(starts, [findStartMs]);
   if (first === undefined) return { members: whole, reset: null };
@@ -82,7 +82,7 @@ function showsRestoredSnapshot({ parsed }: RaftLogLine): boolean {
 }
 
 /** Without its start, a second cluster shows in voters to whom no chain of logs leads from the first. */
-function listStrangers(members: Members): ResettingStart[] {
+function listMembersOfOtherClusters(members: Members): ResettingStart[] {
   const withVoters = members.flatMap((member) => {
     const [line] = listLoggedVoters(member).keys();
     return line === undefined ? [] : { member, line };

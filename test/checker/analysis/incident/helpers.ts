@@ -7,7 +7,7 @@ import { once } from "es-toolkit";
 
 import { analyzeLogs, type AnalysisOptions } from "#checker/analysis/incident/explain/analysis.ts";
 import { prepareLogs } from "#checker/analysis/incident/explain/logs.ts";
-import { splitIntoEpisodes } from "#checker/analysis/incident/reproduction/split-episodes.ts";
+import { splitIntoSegments } from "#checker/analysis/incident/reproduction/split-segments.ts";
 import type { IncidentReport } from "#checker/analysis/incident/schema.ts";
 import { describeAnalysis } from "#checker/analysis/incident/wording/explanation.ts";
 import { variantsAndMutants } from "#checker/model-check/options/setup.ts";
@@ -33,9 +33,9 @@ export const explainLogs = async (
   options?: AnalysisOptions,
 ): Promise<IncidentReport> => describeAnalysis(analyzeLogs(await readLogs(sources), options), null);
 
-export function listEpisodes(history: LogHistory) {
+export function listSegments(history: LogHistory) {
   const electionMs = history.members[0]!.settings.electionMs ?? defaultElectionMs;
-  return splitIntoEpisodes({ ...prepareLogs(history), electionMs });
+  return splitIntoSegments({ ...prepareLogs(history), electionMs });
 }
 
 /** Returns the logs of named situations. Most were recorded on real servers, and some are scripted. */

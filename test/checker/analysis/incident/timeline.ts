@@ -4,7 +4,7 @@
  * The voters are a, b and c. They tick every 100 ms, and their election timeout is 1000 ms.
  */
 
-import { findAbsences } from "#checker/analysis/incident/explain/absences.ts";
+import { findDowntimes } from "#checker/analysis/incident/explain/downtimes.ts";
 import { selectFacts, type Fact } from "#checker/analysis/incident/explain/facts.ts";
 import type { Logs } from "#checker/analysis/incident/explain/logs.ts";
 import { findOutages, type ExplainedOutage } from "#checker/analysis/incident/explain/outages.ts";
@@ -65,8 +65,8 @@ export function parseTimeline(timeline: string): Logs {
     facts,
     listFacts: (kind: Fact["kind"]) => selectFacts(facts, kind),
     listFactsOf: (name: string) => facts.filter(({ member }) => member === name),
-    absences: findAbsences(facts),
-    holes: [],
+    downtimes: findDowntimes(facts),
+    logGaps: [],
     nameOf: (id: string) => id,
     listVoters: () => voters,
     clusterSize: { voters: voters.length, isStated: true },

@@ -53,9 +53,9 @@ export class Pages {
   describeMissingEntries(): string | null {
     const advice = "Fetch every page, and put them all into one file, in their order";
     if (this.#nextPageField !== undefined)
-      return `this is one page of a longer answer, as its "${this.#nextPageField}" shows. ${advice}`;
+      return `this is one page of a longer response, as its "${this.#nextPageField}" shows. ${advice}`;
     if (this.#entries < this.#total)
-      return `this is one page of a longer answer, which counts more entries than the ${this.#entries} here. ${advice}`;
+      return `this is one page of a longer response, which counts more entries than the ${this.#entries} here. ${advice}`;
     if (this.#unfinishedField !== undefined)
       return `the log store has not finished its search, as "${this.#unfinishedField}" shows. Repeat the query for a shorter period`;
     return null;

@@ -38,10 +38,18 @@ test.for<[string, string, string]>([
   [
     "a stop near a handover",
     `4010 a stopped; ${handOver}; 5010 b elected 3`,
-    "a, was stopped, and handed over to b.",
+    "a, was stopped, and transferred its leadership to b.",
   ],
-  ["an earlier stop", `4009 a stopped; ${handOver}; 5010 b elected 3`, "a, handed over to b."],
-  ["another's stop", `4010 c stopped; ${handOver}; 5010 b elected 3`, "a, handed over to b."],
+  [
+    "an earlier stop",
+    `4009 a stopped; ${handOver}; 5010 b elected 3`,
+    "a, transferred its leadership to b.",
+  ],
+  [
+    "another's stop",
+    `4010 c stopped; ${handOver}; 5010 b elected 3`,
+    "a, transferred its leadership to b.",
+  ],
   ["a handover without an end", handOver, "asked b to take over"],
   [
     "a contested handover",
@@ -62,7 +70,7 @@ test.for<[string, string, string]>([
   [
     "a reply without campaigns",
     "10 a deposed 2→3 c",
-    "A higher term from c deposed the leader, a.",
+    "A higher term from c forced the leader, a, to step down.",
   ],
   [
     "a reply after a pre-vote",
@@ -95,9 +103,13 @@ test.for<[string, string, string]>([
   [
     "a stop a timeout after a handover",
     `${handOver}; 5010 b elected 3; 6010 a stopped`,
-    "a, was stopped, and handed over to b.",
+    "a, was stopped, and transferred its leadership to b.",
   ],
-  ["a later stop", `${handOver}; 5010 b elected 3; 6011 a stopped`, "a, handed over to b."],
+  [
+    "a later stop",
+    `${handOver}; 5010 b elected 3; 6011 a stopped`,
+    "a, transferred its leadership to b.",
+  ],
   ["a handover that another wins", `${handOver}; 5010 c elected 4`, "asked b to take over"],
   [
     "a handover that a pre-vote contests",

@@ -1,4 +1,4 @@
-/** Tests what is read directly from a list of facts: absences, rounds, and periods. */
+/** Tests what is read directly from a list of facts: downtimes, rounds, and periods. */
 
 import { expect, test } from "vitest";
 
@@ -15,9 +15,9 @@ test.for([
   ["1 a exited; 2 b refused a lease", ["1-2"]],
   ["1 a exited; 2 b follows 3 a", ["1-2"]],
   ["1 a exited; 2 b enteredTerm 3 a", ["1-2"]],
-] as const)("%s shows the absences %j", ([timeline, periods]) => {
-  const { absences } = parseTimeline(timeline);
-  expect(absences.map(({ evidence, endMs }) => `${evidence.timeMs}-${endMs}`)).toEqual(periods);
+] as const)("%s shows the downtimes %j", ([timeline, periods]) => {
+  const { downtimes } = parseTimeline(timeline);
+  expect(downtimes.map(({ evidence, endMs }) => `${evidence.timeMs}-${endMs}`)).toEqual(periods);
 });
 
 test.for([

@@ -1,4 +1,4 @@
-/** Tests which lines and models the search for an outage is given. Its episodes and results are made up. */
+/** Tests which lines and models the search for an outage is given. Its segments and results are made up. */
 
 import { range } from "es-toolkit";
 import { expect, test, vi } from "vitest";
@@ -8,11 +8,11 @@ import { indexSteps, matchOutage } from "#checker/analysis/incident/explain/matc
 import { findOutages } from "#checker/analysis/incident/explain/outages.ts";
 import { resolveSettings } from "#checker/analysis/incident/explain/settings.ts";
 import {
-  listEpisodeLines,
-  type LogEpisode,
-} from "#checker/analysis/incident/reproduction/episodes.ts";
+  listSegmentLines,
+  type LogSegment,
+} from "#checker/analysis/incident/reproduction/segments.ts";
 import * as reproduction from "#checker/analysis/incident/reproduction/reproduce.ts";
-import * as splitting from "#checker/analysis/incident/reproduction/split-episodes.ts";
+import * as splitting from "#checker/analysis/incident/reproduction/split-segments.ts";
 import { continueTerm2, timeOut } from "#test/checker/analysis/incident/timeline.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { maxClusterSize } from "#traces/format/model-schema.ts";
@@ -27,7 +27,7 @@ const trace = {
 } as unknown as Trace;
 const election = `${timeOut}; 5100 b elected 3`;
 
-/** Matches the first outage of a timeline. A second episode begins at `splitMs`. */
+/** Matches the first outage of a timeline. A second segment begins at `splitMs`. */
 async function match({
   timeline = election,
   size = 3,
@@ -42,22 +42,22 @@ async function match({
   if (resolutionMs > 0)
     for (const { line } of all) Object.assign(line, { timestamp: { resolutionMs } });
 
-  const episodes = [
+  const segments = [
     all.filter(({ timeMs }) => timeMs < splitMs),
     all.filter(({ timeMs }) => timeMs >= splitMs),
   ].map((lines) => {
     const others = range(size - 1).map(() => ({ lines: null, restartLines: [] }));
     return {
       members: [{ lines, restartLines: hasRestart ? all.slice(0, 2) : [] }, ...others],
-    } as unknown as LogEpisode;
+    } as unknown as LogSegment;
   });
-  vi.spyOn(splitting, "splitIntoEpisodes").mockReturnValue(episodes);
+  vi.spyOn(splitting, "splitIntoSegments").mockReturnValue(segments);
 
   const searches: string[] = [];
-  vi.spyOn(reproduction, "reproduceEpisode").mockImplementation((episode, model, { options }) => {
+  vi.spyOn(reproduction, "reproduceSegment").mockImplementation((segment, model, { options }) => {
     const variation = model.toleranceMs === undefined ? "likeliest" : "late ticks";
     searches.push(
-      `${variation}${episode.queuesWhileDown ? " before the restart" : ""}: ${options.maxStates}`,
+      `${variation}${segment.queuesWhileDown ? " before the restart" : ""}: ${options.maxStates}`,
     );
     const { location } = all.at(-1)!.line;
     return Promise.resolve({
@@ -73,7 +73,7 @@ async function match({
   const settings = { ...resolveSettings(Infinity, logs), version: "3.4" };
   const limits = new Limits({ isInterrupted: () => isInterrupted });
   const result = await matchOutage(findOutages(logs)[0]!, settings, logs, limits);
-  const lines = result.kind === "found" ? listEpisodeLines(result.episode) : [];
+  const lines = result.kind === "found" ? listSegmentLines(result.segment) : [];
   return { result, searches, lastMs: lines.map(({ position }) => all[position]?.timeMs).at(-1) };
 }
 
@@ -112,10 +112,10 @@ test.for<[string, Situation, string[]]>([
   expect((await match(situation)).searches).toEqual(expected);
 });
 
-test("a match from before a restart reports the episode that begins with it", async () => {
+test("a match from before a restart reports the segment that begins with it", async () => {
   const { result } = await match({ hasRestart: true, failedSearches: 1 });
   expect(result.kind).toBe("found");
-  expect(result).not.toHaveProperty("episode.queuesWhileDown");
+  expect(result).not.toHaveProperty("segment.queuesWhileDown");
 });
 
 const everySecond = (kind: string) =>
@@ -137,10 +137,10 @@ test.for<[string, Situation, number]>([
     7100,
   ],
   ["later than that", { timeline: `${election}; 7101 c follows 3 b`, resolutionMs: 1000 }, 5100],
-  ["the last election's episode", { splitMs: 5000 }, 5100],
+  ["the last election's segment", { splitMs: 5000 }, 5100],
   ["endless campaigns", { timeline: everySecond("campaign") }, 31_000],
   [
-    "endless pre-votes in two episodes",
+    "endless pre-votes in two segments",
     { timeline: everySecond("preCampaign"), splitMs: 33_000 },
     31_000,
   ],

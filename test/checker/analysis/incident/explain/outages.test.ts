@@ -1,8 +1,8 @@
-/** Tests when absences and outages begin and end, on each side of their boundaries. */
+/** Tests when downtimes and outages begin and end, on each side of their boundaries. */
 
 import { expect, test } from "vitest";
 
-import { findAbsences, isLateMessage } from "#checker/analysis/incident/explain/absences.ts";
+import { findDowntimes, isLateMessage } from "#checker/analysis/incident/explain/downtimes.ts";
 import { chooseOutage } from "#checker/analysis/incident/explain/choose-outage.ts";
 import { findClusterOutages } from "#checker/analysis/incident/explain/cluster-outages.ts";
 import { leaveNoQuorum } from "#checker/analysis/incident/explain/logs.ts";
@@ -42,8 +42,8 @@ test.for<[string, string, string]>([
   ["its own change of term", "1 a exited; 2 a enteredTerm 3 b", "a 1-2"],
   ["its reply", "1 a exited; 2 b deposed 2→3 a", "a 1-2"],
 ])("absence: %s", ([, timeline, expected]) => {
-  const absences = findAbsences(parseTimeline(timeline).facts);
-  const spans = absences.map(
+  const downtimes = findDowntimes(parseTimeline(timeline).facts);
+  const spans = downtimes.map(
     ({ member, evidence, endMs }) => `${member} ${evidence.timeMs}-${endMs}`,
   );
   expect(spans.join(", ")).toBe(expected);
@@ -54,10 +54,10 @@ test.for<[string, string, boolean]>([
   ["stays", "2001 b connected c", false],
   ["is soon back", "2001 b disconnected a closed; 3999 b connected a", false],
 ])("a message is late if its sender was gone, and %s", ([, later, expected]) => {
-  const { facts, absences } = parseTimeline(
+  const { facts, downtimes } = parseTimeline(
     `1000 c disconnected a closed; 2000 b follows 2 a; ${later}`,
   );
-  expect(isLateMessage(facts[1]!, absences, 1000)).toBe(expected);
+  expect(isLateMessage(facts[1]!, downtimes, 1000)).toBe(expected);
 });
 
 test.for<[string, string[], string[] | null, boolean]>([

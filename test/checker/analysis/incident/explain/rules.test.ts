@@ -45,7 +45,7 @@ describe("outages", () => {
     expect(outages).toEqual([]);
   });
 
-  test("the deaths that are the cause are not repeated as warnings", async () => {
+  test("the crashes that are the cause are not repeated as warnings", async () => {
     const { outages, warnings } = await explain(
       [10, "b", refusedBy("a")],
       [10, "c", refusedBy("a")],
@@ -107,7 +107,7 @@ describe("outages", () => {
     ];
     const { outages, gaps } = await explainLogs(writeLogs([1, "a", lines]));
     expect([outages[0]!.cause.text, gaps]).toEqual([
-      expect.stringContaining("deposed the leader, a"),
+      expect.stringContaining("forced the leader, a, to step down"),
       [],
     ]);
   });

@@ -12,14 +12,14 @@ const blip = "2000 a lostQuorum 2; 4000 b campaign 3; 6000 c campaign 4; 6010 c 
 
 test.for(
   ["abc", "acb", "bac", "bca", "cab", "cba"].flatMap((order) =>
-    ["abc", "bca", "cab"].flatMap((deaths) =>
-      [30, 2000].map((gapMs) => ({ order, deaths, gapMs })),
+    ["abc", "bca", "cab"].flatMap((crashes) =>
+      [30, 2000].map((gapMs) => ({ order, crashes, gapMs })),
     ),
   ),
 )(
-  "a loss of power outweighs a blip: $deaths die, and $order return $gapMs ms apart",
-  ({ order, deaths, gapMs }) => {
-    const [first, second, witness] = deaths;
+  "a loss of power outweighs a blip: $crashes die, and $order return $gapMs ms apart",
+  ({ order, crashes, gapMs }) => {
+    const [first, second, witness] = crashes;
     const reports = `10000 ${witness} disconnected ${first} closed; 10100 ${witness} disconnected ${second} closed`;
     const starts = [0, 1, 2].map((i) => `${35_000 + i * gapMs} ${order[i]} started 4`).join("; ");
     const logs = continueTerm2(

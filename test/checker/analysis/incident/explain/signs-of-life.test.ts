@@ -2,12 +2,12 @@
 
 import { expect, test } from "vitest";
 
-import { describeCircumstances } from "#checker/analysis/incident/wording/circumstances.ts";
+import { describeContext } from "#checker/analysis/incident/wording/context.ts";
 import { findLastOutage } from "#test/checker/analysis/incident/timeline.ts";
 
-const anyReason = /A hanging disk, a paused process and a cut/;
+const anyReason = /A disk stall, a process pause and a network partition/;
 const onlyNetwork = /^Meanwhile b .* Both sides kept running/;
-const noPause = /a was running, but a hanging disk and a cut/;
+const noPause = /a was running, but a disk stall and a network partition/;
 const campaigns = "7000 b preCampaign 2; 9000 b preCampaign 2";
 
 test.for<[string, string, RegExp]>([
@@ -43,5 +43,5 @@ test.for<[string, string, RegExp]>([
     anyReason,
   ],
 ])("%s", ([, timeline, expected]) => {
-  expect(describeCircumstances(...findLastOutage(timeline))[0]!.text).toMatch(expected);
+  expect(describeContext(...findLastOutage(timeline))[0]!.text).toMatch(expected);
 });

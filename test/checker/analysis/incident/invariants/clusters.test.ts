@@ -41,7 +41,7 @@ const transformLogs = (history: LogHistory, transform: Transform, seed: number):
 const assertNoConflict = (history: LogHistory, label: string): void =>
   expect(findInvariantViolationsInLogs(history), label).toStrictEqual({
     violations: [],
-    doubt: null,
+    unknownReason: null,
   });
 
 const mutants = ["two-votes-in-one-term", "minority-quorum", "no-log-comparison-in-votes"];

@@ -113,9 +113,9 @@ for (const [description, from, to, invariant, lines] of [
 
 test("is undecided about a term that goes back without a start", async () => {
   const history = await readLog(legal.replace(/(b2 became candidate at term) 3/, "$1 9"));
-  const { violations, doubt } = findInvariantViolationsInLogs(history);
+  const { violations, unknownReason } = findInvariantViolationsInLogs(history);
   expect(violations.map(({ check }) => check)).not.toContain("TermMonotonic");
-  expect(doubt).toMatch(/TermMonotonic is undecided: .*17 and .*18 conflict/);
+  expect(unknownReason).toMatch(/TermMonotonic is undecided: .*17 and .*18 conflict/);
 });
 
 test("accepts a user of the library that has PreVote but not CheckQuorum", async () => {

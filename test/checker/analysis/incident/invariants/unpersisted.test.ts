@@ -79,9 +79,9 @@ test("reports a violation if a restart loses a term that a peer has already seen
 
 test("is undecided if the term decreases without a restart", async () => {
   const lines = [...startupLines(2), candidate, `${sampleMemberId} became follower at term 2`];
-  const { violations, doubt } = findInvariantViolationsInLogs(await readHistory(lines));
+  const { violations, unknownReason } = findInvariantViolationsInLogs(await readHistory(lines));
   expect(violations).toStrictEqual([]);
-  expect(doubt).toContain("the log shows no start between them");
+  expect(unknownReason).toContain("the log shows no start between them");
 });
 
 const otherId = "c1c2c3d4e5f60718";

@@ -82,6 +82,6 @@ slowTest("dropping the unread lines of a recording changes no finding", async ()
 });
 
 function summarizeFindings(history: LogHistory) {
-  const { violations, doubt } = findInvariantViolationsInLogs(history);
-  return { violations: violations.map(({ message }) => message), doubt };
+  const { violations, unknownReason } = findInvariantViolationsInLogs(history);
+  return { violations: violations.map(({ message }) => message), unknownReason };
 }

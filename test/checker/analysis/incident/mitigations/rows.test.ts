@@ -1,4 +1,4 @@
-/** Tests which rows the table of remedies has, and what they say, without any search. */
+/** Tests which rows the table of mitigations has, and what they say, without any search. */
 
 import { once } from "es-toolkit";
 import { expect, test } from "vitest";
@@ -9,10 +9,10 @@ import { listModels } from "#checker/analysis/incident/explain/models.ts";
 import type { Settings } from "#checker/analysis/incident/explain/settings.ts";
 import type { CheckedMitigation } from "#checker/analysis/incident/types.ts";
 import { listMitigations } from "#checker/analysis/incident/mitigations/list-mitigations.ts";
-import { listEpisodeLines } from "#checker/analysis/incident/reproduction/episodes.ts";
+import { listSegmentLines } from "#checker/analysis/incident/reproduction/segments.ts";
 import { describeMitigations } from "#checker/analysis/incident/wording/mitigations.ts";
 import { noNode } from "#model/raft/ids.ts";
-import { getVariantByName, listEpisodes } from "#test/checker/analysis/incident/helpers.ts";
+import { getVariantByName, listSegments } from "#test/checker/analysis/incident/helpers.ts";
 import {
   bootstrap,
   campaign,
@@ -38,10 +38,10 @@ async function assumeMatch(steps: Step[], settings: Partial<Settings>) {
   const logged = analyzeLogs(history);
   const analysis = { ...logged, settings: { ...logged.settings, ...settings } };
 
-  const episode = listEpisodes(history).at(-1)!;
-  const lines = listEpisodeLines(episode).map(({ line }, step) => ({ ...line.location, step }));
+  const segment = listSegments(history).at(-1)!;
+  const lines = listSegmentLines(segment).map(({ line }, step) => ({ ...line.location, step }));
   const trace = { history: { lines } } as unknown as Match["trace"];
-  const match: Match = { kind: "found", trace, episode, model: listModels(analysis.settings)[0] };
+  const match: Match = { kind: "found", trace, segment, model: listModels(analysis.settings)[0] };
   return { analysis, match };
 }
 
@@ -74,11 +74,11 @@ test.for<[string, Step[], Partial<Settings>, string]>([
 
 test("each row changes only what it names", async () => {
   const { analysis, match } = await assumeMatch(rejoin, { ...slowTimers, version: "3.3.15" });
-  const { members } = match.episode;
+  const { members } = match.segment;
   const unlogged = ["d", "e"].map((name) => ({ ...members[1]!, name, id: name, lines: null }));
   const remedies = listMitigations(analysis, {
     ...match,
-    episode: { members: [...members, ...unlogged] },
+    segment: { members: [...members, ...unlogged] },
   });
 
   const scenario = { members: 5, tickMs: 200, electionTick: 6 };
@@ -145,7 +145,7 @@ test.for<[string, object, string]>([
   expect(remedies.map(({ id }) => id).join(" ")).toBe(expected);
 });
 
-test("a rejoin starts after the campaign, with the leader still in office", async () => {
+test("a rejoin starts after the campaign, with the leader still in charge", async () => {
   const { analysis, match } = await matchRejoin();
   expect(listMitigations(analysis, match)[0]!.scenario.cluster).toMatchObject([
     { role: "leader", term: 2 },
@@ -181,8 +181,8 @@ test.for<[string, string, object, string]>([
   ["a bound", "holds", { value: 2, bound: "upper" }, "≤ 2 rounds"],
   ["an unfinished count", "unknown", { value: 2, bound: "exact" }, "recovers"],
 ])("worst case: %s", ([, verdict, worstCase, expected]) => {
-  const remedy = createChecked({ rounds: { verdict, worstCase } });
-  expect(describeMitigations([remedy], cluster).rows[0]!.worstCase).toBe(expected);
+  const mitigation = createChecked({ rounds: { verdict, worstCase } });
+  expect(describeMitigations([mitigation], cluster).rows[0]!.worstCase).toBe(expected);
 });
 
 test.for<[string, number, object, string[]]>([
@@ -260,7 +260,7 @@ test("a table has each row's figures, and the extent and chance of the first", (
     fix: null,
     checked: [
       "Every interleaving from the start of the outage (1,234 states).",
-      "Safety holds. Elections can repeat forever, which is a livelock.",
+      "Safety holds. A counterexample for the first row shows a livelock: elections repeat forever.",
     ],
     assumed: [
       "The searches have instant messages, links that keep messages in order, clocks within 1 tick of each other and no new faults or requests.",
@@ -306,11 +306,11 @@ test.for<[string, object, string]>([
   ["safety, if liveness gives none", { verdict: "unknown" }, "no memory"],
   ["never that of a decided result", { verdict: "holds", reason: "proved" }, "no memory"],
 ])("the one reason for unknown results: %s", ([, stableLeader, expected]) => {
-  const remedy = createChecked({
+  const mitigation = createChecked({
     stableLeader,
     safety: [{ verdict: "unknown", reason: "no memory" }],
   });
-  expect(describeMitigations([remedy], cluster).checked.slice(1)).toEqual([
+  expect(describeMitigations([mitigation], cluster).checked.slice(1)).toEqual([
     "Safety is unknown.",
     `Some results are unknown: ${expected}.`,
   ]);

@@ -69,7 +69,7 @@ test.for([
 
 test("a citation leaves out the domain that all files share", async () => {
   const screen = formatExplanation(await explainLogs(findSituation("long-names")));
-  expect(screen).toContain("[ip-192-0-2-15.*.log:6 ip-192-0-2-11.*.log:1]");
+  expect(screen.replaceAll(/\s+/g, " ")).toContain("[ip-192-0-2-15.*.log:6 ip-192-0-2-11.*.log:1]");
 });
 
 async function expectRemediesAfterSplit(situation: string): Promise<void> {
@@ -79,7 +79,7 @@ async function expectRemediesAfterSplit(situation: string): Promise<void> {
   expect(listMitigations(analysis, match!).map(({ id }) => id)).toContain("prevote");
 }
 
-slowTest("two members that are cut off together under writes get a trace, and remedies", () =>
+slowTest("two members that are cut off together under writes get a trace, and mitigations", () =>
   expectRemediesAfterSplit("two-cut-off-under-writes"),
 );
 
@@ -133,7 +133,7 @@ test("an outage whose elections were not searched is not said to have none", asy
   const history = await readLogs(findSituation("second-voter-starts-late"));
   const { story, match } = (await explainIncident(history, {}, new Limits())).report;
   expect(story.at(-1)!.text).toBe("cp1 timed out and won term 3.");
-  expect(match!.text).toMatch(/^No trace was sought/);
+  expect(match!.text).toMatch(/^The model was not searched/);
 });
 
 extendedTest("shorter timers are not advised if a hanging disk may be the cause", async () => {
@@ -144,11 +144,11 @@ extendedTest("shorter timers are not advised if a hanging disk may be the cause"
   expect(remedies!.fix).toBeNull();
 });
 
-test("each situation gets the answer that was reviewed", async () => {
+test("each situation gets the report that was reviewed", async () => {
   const answers = [];
   for (const [name, logs] of Object.entries(readSituations()))
     answers.push(`# ${name}\n${await summarize(logs)}\n`);
-  await expect(answers.join("\n")).toMatchFileSnapshot("answers.txt");
+  await expect(answers.join("\n")).toMatchFileSnapshot("reports.txt");
 });
 
 extendedTest("each recorded rejoin has its measured length, and a trace", async () => {
@@ -196,7 +196,7 @@ slowTest("the chart draws no bar for an outage of unknown length", async () => {
 });
 
 slowTest(
-  "the chart of a handover ends before the next, which follows within a second",
+  "the chart of a leadership transfer ends before the next, which follows within a second",
   async () => {
     const { chart } = await readChart("unknown-flag-3.1", 1);
     expect(chart).toMatch(/The logs, from [\d:]+1 election round, 1 step-down, \S+ becomes leader/);

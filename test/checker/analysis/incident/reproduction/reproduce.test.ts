@@ -9,14 +9,14 @@ import { fileURLToPath } from "node:url";
 import { expect, test } from "vitest";
 
 import { Limits } from "#checker/core/explore/limits.ts";
-import { listEpisodeLines } from "#checker/analysis/incident/reproduction/episodes.ts";
+import { listSegmentLines } from "#checker/analysis/incident/reproduction/segments.ts";
 import {
-  reproduceEpisode,
-  type EpisodeReproduction,
+  reproduceSegment,
+  type SegmentReproduction,
 } from "#checker/analysis/incident/reproduction/reproduce.ts";
 import { runQuorate } from "#test/checker/cli/in-process.ts";
 import {
-  listEpisodes,
+  listSegments,
   readLogHistoryOrThrow,
   getVariantByName,
 } from "#test/checker/analysis/incident/helpers.ts";
@@ -26,15 +26,15 @@ import type { LogHistory, RaftLogLine } from "#checker/analysis/logs/history/his
 import { assertTraceMatchesLogs } from "./matching.ts";
 import { selectVariantForEtcdVersion } from "#checker/analysis/logs/history/versions.ts";
 
-/** Lists the episodes in which a leader is elected or, if there are none, all episodes. */
+/** Lists the segments in which a leader is elected or, if there are none, all segments. */
 function listDisruptions(history: LogHistory) {
-  const episodes = listEpisodes(history);
-  const elections = episodes.filter((episode) =>
-    listEpisodeLines(episode).some(
+  const segments = listSegments(history);
+  const elections = segments.filter((segment) =>
+    listSegmentLines(segment).some(
       ({ kind }) => kind === "electedLeader" || kind === "changedLeader",
     ),
   );
-  return elections.length > 0 ? elections : episodes;
+  return elections.length > 0 ? elections : segments;
 }
 
 const recording = (name: string): string =>
@@ -42,11 +42,11 @@ const recording = (name: string): string =>
 
 async function reproduce(
   history: LogHistory,
-  { episode = 0, variant = "etcd-3.1.4", tickMs = 300, electionTick = 5, maxStates = 20_000 } = {},
-): Promise<EpisodeReproduction> {
+  { segment = 0, variant = "etcd-3.1.4", tickMs = 300, electionTick = 5, maxStates = 20_000 } = {},
+): Promise<SegmentReproduction> {
   const limits = new Limits({ maxStates });
-  const result = await reproduceEpisode(
-    listDisruptions(history)[episode]!,
+  const result = await reproduceSegment(
+    listDisruptions(history)[segment]!,
     { variant: getVariantByName(variant), timers: { tickMs, electionTick } },
     limits,
   );
@@ -73,7 +73,7 @@ slowTest(
   async () => {
     const history = await readLogHistoryOrThrow(recording("livelock-13.1s"));
     expect(listDisruptions(history)).toHaveLength(4);
-    const { match, trace } = await reproduce(history, { episode: 3 });
+    const { match, trace } = await reproduce(history, { segment: 3 });
     expect(match.matchedLines).toBe(148);
     const { steps, network, scenarioSettings } = trace!;
     const electedAt = steps.findLastIndex(({ logLines }) =>
@@ -134,7 +134,7 @@ extendedTest("incident names the first line that no trace prints, and exits with
   const options = ["--heartbeat-interval", "20s", "--no-out", "--quiet"];
   const { code, out } = await runQuorate("incident", ...options);
   expect(code).toBe(3);
-  expect(out.replaceAll(/\s+/g, " ")).toMatch(/No trace was found.* \[line \d+\]/);
+  expect(out.replaceAll(/\s+/g, " ")).toMatch(/The model did not reproduce.* \[line \d+\]/);
 });
 
 test.for(["--independent", "--no-independent"])("validate rejects %s for logs", async (flag) => {
@@ -165,7 +165,7 @@ for (const [name, variant, expected] of [
   });
 }
 
-for (const [seed, episode, description, faults] of [
+for (const [seed, segment, description, faults] of [
   [1041, 0, "a paused leader", "pause resume"],
   [1046, 1, "two of three members that are killed and restart", "crash crash restart restart"],
   [1059, 5, "a vote request that waits for a restart", "crash crash restart restart"],
@@ -186,7 +186,7 @@ for (const [seed, episode, description, faults] of [
       tickAdvance: null,
     })!;
     const timers = { tickMs: truth.schedule.electionMs / 10, electionTick: 10 };
-    const { trace } = await reproduce(history, { episode, variant, ...timers });
+    const { trace } = await reproduce(history, { segment, variant, ...timers });
     expect(trace).not.toBeNull();
     const kinds = trace!.steps.map(({ action }) => action.kind);
     const assumed = kinds.filter((kind) => /^(crash|restart|isolate|pause|resume)$/.test(kind));

@@ -150,17 +150,17 @@ function createMatch(seconds: number[], trace: object = {}) {
   }));
   return {
     kind: "found",
-    episode: { members: [{ lines }] },
+    segment: { members: [{ lines }] },
     model: { server: { version: "3.4" }, timers: { ...timers, source: "guess", tickMs: 200 } },
     trace: { steps: [], history: { matchedLines: 3, lines: [] }, ...trace },
   } as unknown as MatchResult;
 }
 
 test.for<[string, MatchResult, string]>([
-  ["undated lines", createMatch([]), "A trace matches 3 election log lines."],
+  ["undated lines", createMatch([]), "The model reproduces 3 election log lines."],
   ["one second", createMatch([1, 1, 1]), "all 3 election log lines at 00:00:01."],
   ["several seconds", createMatch([1, 2, 3]), "from 00:00:01 to 00:00:03."],
-  ["no election", { kind: "notSought" }, "No trace was sought"],
+  ["no election", { kind: "notSought" }, "The model was not searched"],
   ["an unsupported size", { kind: "unsupportedSize" }, "A trace needs 2 to 7 members."],
   ["a limit", { kind: "stopped" }, "reached its limit"],
   [
@@ -174,7 +174,7 @@ test.for<[string, MatchResult, string]>([
     "matches 4 of 9 election log lines. [vote]",
   ],
 ])("match: %s", ([, result, expected]) => {
-  const all = result.kind === "found" ? result.episode.members[0]!.lines : [];
+  const all = result.kind === "found" ? result.segment.members[0]!.lines : [];
   const logs = { order: { all } } as unknown as Logs;
   expect(showWithLines(describeMatch(result, logs))).toContain(expected);
 });
@@ -194,7 +194,7 @@ test("a trace settles which campaign a refusal answers", () => {
   );
   expect(report.match).toMatchObject({
     result: "found",
-    text: "A trace matches 2 election log lines.",
+    text: "The model reproduces 2 election log lines.",
   });
   expect(report.story.map((each) => `${each.time} ${showWithLines(each)}`)).toEqual([
     "00:00:01-02 c lost 1 election, in which b rejected its stale log. [1000 c campaign 3; 2000 b refused c staleLog]",
@@ -214,7 +214,7 @@ test("the timers and all faults of a trace are assumptions", () => {
   ].map(([member, kind]) => ({ member, action: { kind } }));
   const { assumed } = describeAnalysis(analyze(timeOut), createMatch([], { steps }));
   expect(assumed[0]).toBe("The election timeout is 2.0 s (a guess that fits the logs).");
-  expect(assumed[2]).toContain("in which b and c cannot be reached and 2 lost messages.");
+  expect(assumed[2]).toContain("in which b and c could not be reached and 2 lost messages.");
 });
 
 test("a search without a trace assumes nothing", () => {
@@ -454,7 +454,7 @@ test.for<[string, object, RegExp]>([
 ])("unexplained: %s", ([, history, expected]) => {
   vi.spyOn(invariants, "findInvariantViolationsInLogs").mockReturnValue({
     violations: [],
-    doubt: null,
+    unknownReason: null,
   });
   const { logs } = analyze(calm, history);
   expect(
@@ -479,7 +479,7 @@ test.for<[string, string[], string[], string[]]>([
   }));
   vi.spyOn(invariants, "findInvariantViolationsInLogs").mockReturnValue({
     violations,
-    doubt: "It is undecided",
+    unknownReason: "It is undecided",
   } as never);
   const report = describeAnalysis(analyze(calm), null);
   expect(report.unexplained.map(showWithLines)).toEqual(unexplained);

@@ -110,8 +110,8 @@ test.for<[string, string, string[], string[], RegExp]>([
   ["estimated timers", "estimate", ["3.4.23"], [], /1\.0 s \(estimated/],
   ["no release", "logs", [], [], /etcd 3\.4 \(a guess/],
   ["two releases", "logs", ["3.4.23", "3.5.0"], [], /they ran 3\.4\.23 and 3\.5\.0/],
-  ["a pause", "logs", ["3.4.23"], ["pause"], /a cannot be reached\./],
-  ["a lost message", "logs", ["3.4.23"], ["lose"], /has 1 lost message\./],
+  ["a pause", "logs", ["3.4.23"], ["pause"], /a could not be reached\./],
+  ["a lost message", "logs", ["3.4.23"], ["lose"], /includes 1 lost message\./],
 ])("assumptions: %s", ([, source, versions, actions, expected]) => {
   const [outage, logs] = findLastOutage(timeOut);
   const processes = versions.map((version) => ({ version, versionFrom: "line" }));

@@ -73,7 +73,7 @@ const inFix: Safeguard[] = [
   ["the fast member slows down", advises("longerTimers"), /Give c the same .* as the others/],
   ["PreVote precedes the timers", advises("equalTimers"), /member has PreVote, and no sooner/],
   ["default timers are no cure", advises("defaultTimers"), "but not prevent it"],
-  ["default timers have a price", advises("defaultTimers"), "deposes a healthy leader sooner"],
+  ["default timers have a price", advises("defaultTimers"), "causes a needless election sooner"],
   [
     "one restart brings a leader back, if all are connected",
     lacksLeader("blocked"),

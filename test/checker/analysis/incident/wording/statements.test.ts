@@ -7,7 +7,7 @@ import type { Logs } from "#checker/analysis/incident/explain/logs.ts";
 import * as measuring from "#checker/analysis/incident/explain/outage.ts";
 import { findOutages, type ExplainedOutage } from "#checker/analysis/incident/explain/outages.ts";
 import { describeEvidence } from "#checker/analysis/incident/wording/cause.ts";
-import { describeCircumstances } from "#checker/analysis/incident/wording/circumstances.ts";
+import { describeContext } from "#checker/analysis/incident/wording/context.ts";
 import { listLastFacts } from "#checker/analysis/incident/wording/last-facts.ts";
 import { summarizeOutage } from "#checker/analysis/incident/wording/outage.ts";
 import {
@@ -15,7 +15,7 @@ import {
   formatCitation,
   formatTimeRange,
 } from "#checker/analysis/incident/wording/statement.ts";
-import { tellStory } from "#checker/analysis/incident/wording/story.ts";
+import { listPhases } from "#checker/analysis/incident/wording/phases.ts";
 import {
   continueTerm2,
   disrupt,
@@ -29,9 +29,9 @@ import { addTimestamps, showWithLines } from "./helpers.ts";
 
 const othersUnknown = "The logs do not show whether the other members had a leader.";
 
-/** Lists the evidence and the circumstances, without the admission that there is no evidence. */
+/** Lists the evidence and the context, without the admission that there is no evidence. */
 const describeAround = (outage: ExplainedOutage, logs: Logs) =>
-  compact([describeEvidence(outage), ...describeCircumstances(outage, logs)]).filter(
+  compact([describeEvidence(outage), ...describeContext(outage, logs)]).filter(
     ({ text }) => !/^(The logs do not show why|To learn more|If the log of)/.test(text),
   );
 
@@ -172,7 +172,7 @@ test.for<[string, string, string]>([
     `${timeOut}; 6000 b disconnected a; 6001 b disconnected d closed`,
     "d closed or refused connections from b. b lost contact with a.",
   ],
-])("circumstances: %s", ([, timeline, expected]) => {
+])("context: %s", ([, timeline, expected]) => {
   const statements = describeAround(...findLastOutage(timeline));
   expect(statements.map(({ text }) => text).join(" ")).toBe(expected);
 });
@@ -199,7 +199,7 @@ test.for<[string, string, RegExp]>([
   [
     "a lease",
     "10 c preCampaign 2; 20 b refused c lease; 30 c follows 2 a",
-    /1 pre-vote, which b ignored while/,
+    /1 pre-vote, which b ignored because of the leader lease/,
   ],
   [
     "an old term",
@@ -216,26 +216,26 @@ test.for<[string, string, RegExp]>([
     `10 a lostQuorum 2; ${obstruct(20, 3)}; ${obstruct(30, 4)}; 90 a elected 5`,
     /^Loop 1: c lost 2 elections/,
   ],
-  ["one deposal", disrupt, /^c campaigned once, which.*reply deposed a\.$/],
+  ["one deposal", disrupt, /^c campaigned once, which.*reply forced a to step down\.$/],
   [
     "two deposals",
     `${disrupt}; 6000 a elected 4; 6010 a deposed 4→5 c`,
-    /Loop 1: .* deposed 2 leaders\.$/,
+    /Loop 1: .* forced 2 leaders to step down\.$/,
   ],
   [
     "ignored requests",
     `${disrupt}; 5010 c campaign 4; 5020 b refused c lease; 6000 a elected 5`,
-    /b ignored its vote requests while believing in a leader\. a won/,
+    /b ignored its vote requests because of the leader lease\. a won/,
   ],
   [
     "ignored requests between deposals",
     `${disrupt}; 5010 c campaign 4; 5020 b refused c lease; 6000 a elected 4; 6010 a deposed 4→5 c`,
-    /2 leaders\. b ignored .* in a leader, so its term stayed ahead\./,
+    /2 leaders to step down\. b ignored .* leader lease, so its term stayed ahead\./,
   ],
   [
     "ignored requests after the last deposal",
     `${disrupt}; 6000 a elected 4; 6010 a deposed 4→5 c; 6020 c campaign 6; 6030 b refused c lease; 7000 a elected 7`,
-    /2 leaders\. b ignored .* in a leader\./,
+    /2 leaders to step down\. b ignored .* leader lease\./,
   ],
   [
     "two timers",
@@ -278,7 +278,7 @@ test.for<[string, string, RegExp]>([
   [
     "two deposers",
     `${disrupt}; 6000 a elected 4; 6005 b connected c; 6010 a deposed 4→5 b`,
-    /c's reply deposed a\. .* b's reply deposed a\.$/,
+    /c's reply forced a to step down\. .* b's reply forced a to step down\.$/,
   ],
   [
     "another's ignored requests",
@@ -307,8 +307,8 @@ test.for<[string, string, RegExp]>([
   ],
 ])("story: %s", ([, timeline, expected]) => {
   const [outage] = findLastOutage(timeline);
-  const chapters = tellStory(outage, null);
-  expect(chapters.map(({ text }) => text).join(" ")).toMatch(expected);
+  const phases = listPhases(outage, null);
+  expect(phases.map(({ text }) => text).join(" ")).toMatch(expected);
 });
 
 test.for<[string, string, RegExp]>([
@@ -370,7 +370,7 @@ test.for<[string, number[], string[], string]>([
 
 test.for([
   ["10 a lostQuorum 2", "The leader, a, stepped down, because it heard from no quorum."],
-  ["10 a deposed 2→3 d", "A higher term from d deposed the leader, a."],
+  ["10 a deposed 2→3 d", "A higher term from d forced the leader, a, to step down."],
 ])("a leader that is cut off with a follower has not timed out: %s", ([loss, expected]) => {
   const logs = {
     ...continueTerm2(`${loss}; 1000 a preCampaign 3; 1500 b preCampaign 2; 2000 a preCampaign 3`),
@@ -473,12 +473,12 @@ test.for(["1 a elected 2", "1 a connected b"])(
   },
 );
 
-test("loops are numbered and labeled, and each chapter has its facts in order", () => {
+test("loops are numbered and labeled, and each phase has its facts in order", () => {
   const [outage] = findLastOutage(
     `${disrupt}; 5010 c campaign 4; 5020 b refused c lease; 6000 a elected 4; 6010 a deposed 4→5 c; ${obstruct(7000, 6)}; ${obstruct(8000, 7)}; 9000 b follows 8 a`,
   );
-  const chapters = tellStory(outage, null);
-  expect(chapters.map(({ facts, loop }) => [facts.map(({ timeMs }) => timeMs), loop])).toEqual([
+  const phases = listPhases(outage, null);
+  expect(phases.map(({ facts, loop }) => [facts.map(({ timeMs }) => timeMs), loop])).toEqual([
     [[4900], undefined],
     [[5000, 5020, 6010], { label: "Loop 1: c deposes each new leader", deposes: true }],
     [
@@ -487,17 +487,17 @@ test("loops are numbered and labeled, and each chapter has its facts in order", 
     ],
     [[9000], undefined],
   ]);
-  expect(chapters[1]!.text).toMatch(/c's replies deposed 2 leaders\. b ignored/);
-  expect(chapters[2]!.text).toMatch(/^Loop 2: .* Its campaigns reset the election timer of a/);
+  expect(phases[1]!.text).toMatch(/c's replies forced 2 leaders to step down\. b ignored/);
+  expect(phases[2]!.text).toMatch(/^Loop 2: .* Its campaigns reset the election timer of a/);
 });
 
 test.for<[string, boolean, RegExp]>([
   ["the cluster tells every round", true, /^b campaigned once.* c campaigned once/],
   ["one member tells only its own", false, /^c campaigned once without winning\.$/],
-])("the story of %s", ([, isClusterWide, expected]) => {
+])("the timeline of %s", ([, isClusterWide, expected]) => {
   const [outage] = findLastOutage("10 b campaign 3; 20 c campaign 3");
-  const chapters = tellStory({ ...outage, isClusterWide, members: ["c"] }, null);
-  expect(chapters.map(({ text }) => text).join(" ")).toMatch(expected);
+  const phases = listPhases({ ...outage, isClusterWide, members: ["c"] }, null);
+  expect(phases.map(({ text }) => text).join(" ")).toMatch(expected);
 });
 
 test.for<[string, ms: number, isExact: boolean, resolutionMs: number, string]>([

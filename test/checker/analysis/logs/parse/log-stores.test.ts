@@ -177,7 +177,7 @@ test.for(Object.entries(pagers))("needs every page of %s", async ([, toPage]) =>
   for (const indent of [0, 2]) {
     const pages = [toPage(hits.slice(0, 9), false), toPage(hits.slice(9), false), toPage([], true)];
     const texts = pages.map((page) => JSON.stringify(page, null, indent));
-    await expect(read(texts[0]!)).rejects.toThrow("this is one page of a longer answer");
+    await expect(read(texts[0]!)).rejects.toThrow("this is one page of a longer response");
     expect(summarize(await read(toText(texts)))).toEqual(await summarizeOriginals(listEntries(3)));
   }
 });

@@ -142,7 +142,7 @@ test.for([
   );
 });
 
-test("reads on after a hole, and after a name in Latin-1", async () => {
+test("reads on after a gap, and after a name in Latin-1", async () => {
   const file = concatenate(
     twoLines,
     Buffer.alloc(5000),

@@ -1,4 +1,4 @@
-/** Tests what is asked about each remedy, and where the answers go. Nothing is searched. */
+/** Tests what is asked about each mitigation, and where the answers go. Nothing is searched. */
 
 import { expect, test, vi } from "vitest";
 
@@ -26,8 +26,8 @@ async function check(
   const run = vi
     .spyOn(running, "runCheck")
     .mockImplementation(({ question }) => Promise.resolve({ question, results, besideBase: [] }));
-  const remedy = { id, label: "a row", variant, scenario: { ...partition, members } };
-  const [checked] = await checkMitigations([remedy], outageMs, () => Promise.resolve([]));
+  const mitigation = { id, label: "a row", variant, scenario: { ...partition, members } };
+  const [checked] = await checkMitigations([mitigation], outageMs, () => Promise.resolve([]));
   return { checked, question: run.mock.lastCall![0].question };
 }
 

@@ -1,8 +1,8 @@
-/** Tests the members of an episode. */
+/** Tests the members of a segment. */
 
 import { expect, test } from "vitest";
 
-import { listEpisodes } from "#test/checker/analysis/incident/helpers.ts";
+import { listSegments } from "#test/checker/analysis/incident/helpers.ts";
 import {
   formatCapnslogLines,
   readHistoryFromTexts,
@@ -15,6 +15,6 @@ test("a member that the logs never mention does not get the ID of another", asyn
       [1, "3 is starting a new election at term 4"],
     ),
   });
-  const [episode] = listEpisodes(history);
-  expect(new Set(episode!.members.map(({ id }) => id)).size).toBe(3);
+  const [segment] = listSegments(history);
+  expect(new Set(segment!.members.map(({ id }) => id)).size).toBe(3);
 });

@@ -1,6 +1,6 @@
 /**
  * Tells what happened in an outage. Hundreds of lines repeat a few patterns, so each pattern of one
- * member becomes one *chapter*. One that repeats, and costs the others time, is a *loop*:
+ * member becomes one *phase*. One that repeats, and costs the others time, is a *loop*:
  *
  *     05:51:09-14  Loop 1: The higher term in mn-1's replies deposed 3 leaders. …
  *     05:51:15-20  Loop 2: mn-1 lost 3 elections, in which mn-0 and sn-2 rejected its stale log. …
@@ -27,7 +27,7 @@ import type { Trace } from "#traces/format/documents.ts";
 import { formatCountWithNoun, formatTimesOccurred } from "#traces/util/format.ts";
 import { formatMembers } from "./statement.ts";
 
-export interface Chapter {
+export interface Phase {
   readonly text: string;
   /** In chronological order. */
   readonly facts: readonly Fact[];
@@ -37,35 +37,35 @@ export interface Chapter {
   readonly loop?: { readonly label: string; readonly deposes: boolean };
 }
 
-export function tellStory(outage: ExplainedOutage, trace: Trace | null): Chapter[] {
+export function listPhases(outage: ExplainedOutage, trace: Trace | null): Phase[] {
   const facts = trace === null ? outage.facts : sortByTrace(outage.facts, trace);
   const rounds = listDecidedRounds(facts, outage).filter(
     ({ campaign }) => outage.isClusterWide || outage.members.includes(campaign.member),
   );
   const replies = selectFacts(facts, "deposed").filter(({ isReply }) => isReply);
 
-  const chapters = [
+  const phases = [
     ...[...Map.groupBy(replies, ({ from }) => from).values()].map((own) =>
-      tellDeposals(own, rounds),
+      describeForcedStepDowns(own, rounds),
     ),
-    ...tellFailedRounds(
-      rounds.filter((round) => !round.isWon && !isToldWithDeposals(round, replies)),
-      outage.lastBeyondHole === undefined ? "" : "at least ",
+    ...describeFailedRounds(
+      rounds.filter((round) => !round.isWon && !belongsToStepDownPhase(round, replies)),
+      outage.lastBeyondGap === undefined ? "" : "at least ",
     ),
-    ...tellEvents(facts.filter((fact) => fact !== outage.trigger)),
+    ...describeEvents(facts.filter((fact) => fact !== outage.trigger)),
   ];
-  const middle = sortBy(chapters, [({ facts: [first] }) => facts.indexOf(first!)]);
+  const middle = sortBy(phases, [({ facts: [first] }) => facts.indexOf(first!)]);
 
   const { cause } = outage;
   const opening =
     cause.kind === "disruption" ? [{ text: describeLeadUp(cause), facts: cause.before }] : [];
-  return numberLoops([...opening, ...middle, ...tellEnding(outage, rounds)]);
+  return numberLoops([...opening, ...middle, ...describeLastPhase(outage, rounds)]);
 }
 
-/** Each member's last round before a hole may have been won in it. */
-function listDecidedRounds(facts: readonly Fact[], { lastBeyondHole }: ExplainedOutage): Round[] {
+/** Each member's last round before a gap may have been won in it. */
+function listDecidedRounds(facts: readonly Fact[], { lastBeyondGap }: ExplainedOutage): Round[] {
   const rounds = listRounds(facts);
-  if (lastBeyondHole === undefined) return rounds;
+  if (lastBeyondGap === undefined) return rounds;
   const latest = uniqBy(rounds.toReversed(), ({ campaign }) => campaign.member);
   return rounds.filter((round) => round.isWon || !latest.includes(round));
 }
@@ -79,7 +79,7 @@ function sortByTrace(facts: readonly Fact[], trace: Trace): Fact[] {
   return facts.map((fact) => (stepOf(fact) === undefined ? fact : sorted.shift()!));
 }
 
-const isToldWithDeposals = (round: Round, replies: readonly FactOf<"deposed">[]): boolean =>
+const belongsToStepDownPhase = (round: Round, replies: readonly FactOf<"deposed">[]): boolean =>
   findRefusalReason(round) === "lease" &&
   replies.some(({ from }) => from === round.campaign.member);
 
@@ -99,37 +99,45 @@ function describeLeadUp({ member, before }: Disruption): string {
   return `${member} raised its term by campaigning, and restarted.`;
 }
 
-/** @param deposals - The step-downs that one member's replies have caused. */
-function tellDeposals(deposals: readonly FactOf<"deposed">[], rounds: readonly Round[]): Chapter {
-  const { from, member } = deposals[0]!;
+/** @param forced step-downs - The step-downs that one member's replies have caused. */
+function describeForcedStepDowns(
+  stepDowns: readonly FactOf<"deposed">[],
+  rounds: readonly Round[],
+): Phase {
+  const { from, member } = stepDowns[0]!;
   const ignored = rounds
     .filter((round) => round.campaign.member === from && findRefusalReason(round) === "lease")
     .flatMap(listDecisiveRefusals);
-  const facts = sortBy([...deposals, ...ignored], ["timeMs"]);
-  const isBetweenDeposals = ({ timeMs }: Fact) =>
-    deposals[0]!.timeMs <= timeMs && timeMs < deposals.at(-1)!.timeMs;
+  const facts = sortBy([...stepDowns, ...ignored], ["timeMs"]);
+  const isBetweenStepDowns = ({ timeMs }: Fact) =>
+    stepDowns[0]!.timeMs <= timeMs && timeMs < stepDowns.at(-1)!.timeMs;
   // Had they taken on its term, its next reply would have deposed nobody.
-  const result = ignored.some(isBetweenDeposals) ? ", so its term stayed ahead" : "";
+  const result = ignored.some(isBetweenStepDowns) ? ", so its term stayed ahead" : "";
   const lease =
     ignored.length === 0
       ? ""
-      : ` ${formatMembers(ignored)} ignored its vote requests while believing in a leader${result}.`;
+      : ` ${formatMembers(ignored)} ignored its vote requests because of the leader lease${result}.`;
 
-  const lines = deposals.flatMap(({ mistake }) => mistake ?? []);
+  const lines = stepDowns.flatMap(({ mistake }) => mistake ?? []);
 
-  if (deposals.length === 1) {
-    const mistake = lines.length === 0 ? "" : `, which took ${from} for the new leader`;
-    const text = `The higher term in ${from}'s reply deposed ${member}${mistake}.${lease}`;
+  if (stepDowns.length === 1) {
+    const mistake = lines.length === 0 ? "" : ` It mistook ${from} for the new leader.`;
+    const text = `The higher term in ${from}'s reply forced ${member} to step down.${mistake}${lease}`;
     return { text, facts, lines };
   }
-  const mistaken = lines.length === deposals.length ? "Each" : `${lines.length} of them`;
-  const mistake = lines.length === 0 ? "" : ` ${mistaken} took ${from} for the new leader.`;
-  const text = `The higher term in ${from}'s replies deposed ${deposals.length} leaders.${mistake}${lease}`;
-  return { text, facts, lines, loop: { label: `${from} deposes each new leader`, deposes: true } };
+  const mistaken = lines.length === stepDowns.length ? "Each" : `${lines.length} of them`;
+  const mistake = lines.length === 0 ? "" : ` ${mistaken} mistook ${from} for the new leader.`;
+  const text = `The higher term in ${from}'s replies forced ${stepDowns.length} leaders to step down.${mistake}${lease}`;
+  return {
+    text,
+    facts,
+    lines,
+    loop: { label: `${from} forces each new leader to step down`, deposes: true },
+  };
 }
 
-/** @param bound - Precedes each count, if a hole leaves a round undecided. */
-function tellFailedRounds(rounds: readonly Round[], bound: string): Chapter[] {
+/** @param bound - Precedes each count, if a gap leaves a round undecided. */
+function describeFailedRounds(rounds: readonly Round[], bound: string): Phase[] {
   const keyOf = (round: Round) =>
     `${round.campaign.member} ${round.campaign.kind} ${findRefusalReason(round)}`;
   return [...Map.groupBy(rounds, keyOf).values()].map((alike) => {
@@ -168,9 +176,9 @@ function describeFailure(alike: readonly Round[], bound: string): string {
     case "otherVote":
       return `${member} lost ${count}, in which ${voters} had already voted.`;
     case "lease":
-      return `${member} called ${count}, which ${voters} ignored while believing in a leader.`;
+      return `${member} started ${count}, which ${voters} ignored because of the leader lease.`;
     case "oldTerm":
-      return `${member} called ${count}, which ${voters} ignored because of its lower term.`;
+      return `${member} started ${count}, which ${voters} ignored because of its lower term.`;
     case undefined: {
       const verb = kind === "campaign" ? "campaigned" : "asked for pre-votes";
       return `${member} ${verb} ${bound}${formatTimesOccurred(alike.length)} without winning.`;
@@ -185,8 +193,8 @@ const eventPhrases = {
   started: "started",
 };
 
-/** A member that fails again and again gets one chapter for all its exits, and one for its starts. */
-function tellEvents(facts: readonly Fact[]): Chapter[] {
+/** A member that fails again and again gets one phase for all its exits, and one for its starts. */
+function describeEvents(facts: readonly Fact[]): Phase[] {
   const events = selectFacts(facts, "lostQuorum", "stopped", "failed", "started");
   const alike = Map.groupBy(events, ({ member, kind }) => `${member} ${eventPhrases[kind]}`);
   return [...alike].map(([text, own]) => ({
@@ -195,7 +203,7 @@ function tellEvents(facts: readonly Fact[]): Chapter[] {
   }));
 }
 
-function tellEnding({ last }: ExplainedOutage, rounds: readonly Round[]): Chapter[] {
+function describeLastPhase({ last }: ExplainedOutage, rounds: readonly Round[]): Phase[] {
   if (last.kind === "follows")
     return [
       { text: `${last.member} followed ${last.leader} in term ${last.term}.`, facts: [last] },
@@ -211,15 +219,15 @@ function tellEnding({ last }: ExplainedOutage, rounds: readonly Round[]): Chapte
   return [{ text: `${last.member} ${how} term ${last.term}${round}.`, facts: [last] }];
 }
 
-function numberLoops(chapters: readonly Chapter[]): Chapter[] {
-  const loops = chapters.filter(({ loop }) => loop !== undefined);
-  return chapters.map((chapter) => {
-    if (chapter.loop === undefined) return chapter;
-    const name = `Loop ${loops.indexOf(chapter) + 1}`;
+function numberLoops(phases: readonly Phase[]): Phase[] {
+  const loops = phases.filter(({ loop }) => loop !== undefined);
+  return phases.map((phase) => {
+    if (phase.loop === undefined) return phase;
+    const name = `Loop ${loops.indexOf(phase) + 1}`;
     return {
-      ...chapter,
-      text: `${name}: ${chapter.text}`,
-      loop: { ...chapter.loop, label: `${name}: ${chapter.loop.label}` },
+      ...phase,
+      text: `${name}: ${phase.text}`,
+      loop: { ...phase.loop, label: `${name}: ${phase.loop.label}` },
     };
   });
 }

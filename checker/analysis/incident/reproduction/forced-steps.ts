@@ -21,7 +21,7 @@ import { memoizeByObject } from "#model/memoize.ts";
 import { lastIndex, lastTerm } from "#model/raft/log.ts";
 import type { Message } from "#model/raft/message.ts";
 import { writeOne } from "./client-writes.ts";
-import { toMemberIndex, type MemberIndex } from "./episodes.ts";
+import { toMemberIndex, type MemberIndex } from "./segments.ts";
 import { electionLineKinds } from "./expected-lines.ts";
 import { isRunning, type GuidedExecution } from "./guided-execution.ts";
 import { isAheadOf } from "./initial-logs.ts";
@@ -29,7 +29,7 @@ import { crossesSplit } from "./split-network.ts";
 import type { ExecutionTime } from "./timing.ts";
 
 /** Takes all steps that need no choice, but none after the last line. */
-export function settle(execution: GuidedExecution): void {
+export function runToQuiescence(execution: GuidedExecution): void {
   while (!execution.isComplete && !execution.context.limits.isReached()) {
     // Silent steps come first, since they build the Raft logs that the next lines will show.
     const hasStepped =
@@ -48,8 +48,11 @@ export function settle(execution: GuidedExecution): void {
 }
 
 /** Makes and replicates the client writes that members still need, before a fault cuts them off. */
-export function replicateTo(execution: GuidedExecution, needy: readonly MemberIndex[]): void {
-  while (!execution.context.limits.isReached() && writeOne(execution, needy)) {
+export function replicateTo(
+  execution: GuidedExecution,
+  aboutToBeCutOff: readonly MemberIndex[],
+): void {
+  while (!execution.context.limits.isReached() && writeOne(execution, aboutToBeCutOff)) {
     while (deliverOne(execution, "silent"));
   }
 }
@@ -137,7 +140,7 @@ function delaysLaterCampaign(
   member: MemberIndex,
   after: Member,
 ): boolean {
-  const later = execution.context.lookAhead.skipPreVoteAnswers(execution.time, member);
+  const later = execution.context.lookAhead.skipPreVoteResponses(execution.time, member);
   return missesDeadline(execution, member, after, later);
 }
 
@@ -150,8 +153,12 @@ function contradictsLoggedVote(
   if (reply.type !== "MsgVoteResp") return false;
   const isGranted = !reply.reject;
 
-  const loggedAnswers = execution.context.lookAhead.listVotesOf(execution.time, voter, reply.term);
-  return loggedAnswers.some(({ member: candidate, line }) => {
+  const loggedResponses = execution.context.lookAhead.listVotesOf(
+    execution.time,
+    voter,
+    reply.term,
+  );
+  return loggedResponses.some(({ member: candidate, line }) => {
     const isLoggedAsGranted = line.kind === "receivedVote";
     if (candidate === toMemberIndex(reply.to)) return isGranted !== isLoggedAsGranted;
     // A member has one vote in a term, and another candidate will get it.
@@ -259,8 +266,8 @@ function isNeededLater(
   const { context, time, members } = execution;
   const { lookAhead } = context;
   if (message.type === "MsgVote") {
-    const answers = lookAhead.listVotesOf(time, receiver, message.term);
-    if (answers.some(({ member }) => member === toMemberIndex(message.from))) return true;
+    const responses = lookAhead.listVotesOf(time, receiver, message.term);
+    if (responses.some(({ member }) => member === toMemberIndex(message.from))) return true;
   }
   return countAlike(members[receiver]!, message) <= lookAhead.listArrivals(time, message).length;
 }

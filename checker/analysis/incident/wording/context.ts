@@ -9,7 +9,7 @@
 
 import { compact, difference, isEqual, isSubsetWith, uniq, uniqBy } from "es-toolkit";
 
-import { listExits } from "#checker/analysis/incident/explain/absences.ts";
+import { listExits } from "#checker/analysis/incident/explain/downtimes.ts";
 import { isSilenceOf } from "#checker/analysis/incident/explain/evidence.ts";
 import { isFullDiskExit } from "#checker/analysis/incident/explain/full-disk.ts";
 import { readAddedMember } from "#checker/analysis/incident/explain/membership-changes.ts";
@@ -26,7 +26,7 @@ import {
 import type { Logs } from "#checker/analysis/incident/explain/logs.ts";
 import {
   findBeginning,
-  findLeadInMs,
+  findEarliestFaultMs,
   listStalls,
   maxQuietTimeouts,
   type Outage,
@@ -49,30 +49,30 @@ import {
   formatStall,
 } from "./statement.ts";
 
-export function describeCircumstances(outage: ExplainedOutage, logs: Logs): Statement[] {
+export function describeContext(outage: ExplainedOutage, logs: Logs): Statement[] {
   const { cause, last } = outage;
   if (cause.kind === "handover") return [];
 
   const aroundStart = [
     ...describeAdditions(outage, logs),
-    ...describeStalls(listStalls(findLeadInMs(outage), last.timeMs, logs)),
+    ...describeStalls(listStalls(findEarliestFaultMs(outage), last.timeMs, logs)),
     ...describeConnections(outage, logs),
   ];
   const roundTrips = describeSlowRoundTrips(outage, logs);
   if (cause.kind === "disruption" || cause.kind === "noQuorum")
     return [...roundTrips, ...aroundStart];
 
-  const told = describeEvidence(outage)?.lines ?? [];
+  const reported = describeEvidence(outage)?.lines ?? [];
   return [
-    ...(roundTrips.length > 0 ? roundTrips : admitLackOfEvidence(outage, logs)),
+    ...(roundTrips.length > 0 ? roundTrips : describeUnknownCause(outage, logs)),
     ...askForLogs(outage, logs),
     ...describeUnseenStart(outage, logs),
     ...describeEarlierExits(outage, logs),
     ...describeUnfinishedStops(outage, logs),
     ...aroundStart,
-    ...describeFateOfLeader(outage, logs),
+    ...describeLeaderAfterwards(outage, logs),
     ...describeOthers(outage, logs),
-  ].filter(({ lines }) => lines.length === 0 || !isSubsetWith(told, lines, isEqual));
+  ].filter(({ lines }) => lines.length === 0 || !isSubsetWith(reported, lines, isEqual));
 }
 
 /** Tests whether a leader fell silent or lost its quorum, and no line tells why. */
@@ -85,25 +85,25 @@ export function isCauseUnknown(outage: ExplainedOutage, logs: Logs): boolean {
   return needsEvidence && !isShown && !isQuoted;
 }
 
-function admitLackOfEvidence(outage: ExplainedOutage, logs: Logs): Statement[] {
+function describeUnknownCause(outage: ExplainedOutage, logs: Logs): Statement[] {
   if (!isCauseUnknown(outage, logs)) return [];
   const { cause, formerLeader, isClusterWide } = outage;
 
   const ticking =
     cause.kind === "leaderHeardNoQuorum" ? listTickingFollowers(cause.stepDown, logs) : [];
   if (ticking.length > 0) {
-    const text = `Meanwhile ${formatMembers(ticking)} heard nothing from it either. Both sides kept running, so messages between them were lost or late, as in a cut in the network.`;
+    const text = `Meanwhile ${formatMembers(ticking)} heard nothing from it either. Both sides kept running, so messages between them were lost or late, as in a network partition.`;
     return [citeFacts(text, ticking)];
   }
 
   const sign = cause.kind === "timeout" ? findSignOfLeader(outage, logs) : undefined;
   if (sign !== undefined) {
-    const text = `The logs do not show why. ${sign.member} was running${formatAtTime(sign)}, but a hanging disk and a cut in the network can both look like this.`;
+    const text = `The logs do not show why. ${sign.member} was running${formatAtTime(sign)}, but a disk stall and a network partition can both look like this.`;
     return [citeFacts(text, [sign])];
   }
 
   const candidates =
-    "A hanging disk, a paused process and a cut in the network can all look like this.";
+    "A disk stall, a process pause and a network partition can all look like this.";
   // These come after the timeout, or they would be the evidence. A watchdog may have killed a leader that hung.
   const isClosedLater =
     cause.kind === "timeout" &&
@@ -140,7 +140,7 @@ function askForLogs(outage: ExplainedOutage, { order }: Logs): Statement[] {
 function describeAdditions(outage: ExplainedOutage, logs: Logs): Statement[] {
   const { cause, trigger, formerLeader } = outage;
   if (cause.kind !== "noQuorum" && cause.kind !== "leaderHeardNoQuorum") return [];
-  const leadIn = sliceByTime(logs.order.all, findLeadInMs(outage), trigger.timeMs);
+  const leadIn = sliceByTime(logs.order.all, findEarliestFaultMs(outage), trigger.timeMs);
   return leadIn.flatMap(({ member, line }) => {
     const id = member.name === formerLeader ? readAddedMember(line, member) : null;
     if (id === null) return [];
@@ -163,7 +163,7 @@ function describeUnseenStart(outage: ExplainedOutage, logs: Logs): Statement[] {
 
 /** The exits during the outage are in its story. */
 function describeEarlierExits({ first, trigger }: Outage, logs: Logs): Statement[] {
-  return listExits(logs.absences, first.timeMs, trigger.timeMs)
+  return listExits(logs.downtimes, first.timeMs, trigger.timeMs)
     .filter((exit) => exit !== first)
     .map((exit) => {
       const how = exit.kind === "exited" ? "had exited, after a request to stop" : "had exited";
@@ -185,7 +185,7 @@ function describeUnfinishedStops({ first, trigger }: Outage, logs: Logs): Statem
     .map((stop) => citeFacts(`${stop.member} was stopped${formatAtTime(stop)}.`, [stop]));
 }
 
-/** Words the worst stall of each member. */
+/** Describes the worst stall of each member. */
 export function describeStalls(stalls: readonly FactOf<"stalled">[]): Statement[] {
   return [...Map.groupBy(stalls, ({ member }) => member)].map(([member, own]) => {
     const stall = selectWorstStall(own)!;
@@ -196,8 +196,8 @@ export function describeStalls(stalls: readonly FactOf<"stalled">[]): Statement[
   });
 }
 
-/** Words the next sign of life of a leader that fell silent. */
-function describeFateOfLeader({ trigger, formerLeader }: Outage, logs: Logs): Statement[] {
+/** Describes the next sign of life of a leader that fell silent. */
+function describeLeaderAfterwards({ trigger, formerLeader }: Outage, logs: Logs): Statement[] {
   if (formerLeader === null || formerLeader === trigger.member) return [];
   const own = logs
     .listFactsOf(formerLeader)
@@ -216,7 +216,7 @@ function describeFateOfLeader({ trigger, formerLeader }: Outage, logs: Logs): St
   return [citeFacts(text, [fate])];
 }
 
-/** Lists the reports of lost connections that the cause and the circumstances of an outage stand for. */
+/** Lists the reports of lost connections that the cause and the context of an outage stand for. */
 export function listReportsAround(outage: ExplainedOutage, logs: Logs): Report[] {
   const { cause, isOngoing, last, timeoutMs } = outage;
   if (cause.kind === "handover") return [];
@@ -224,13 +224,13 @@ export function listReportsAround(outage: ExplainedOutage, logs: Logs): Report[]
   const startMs =
     cause.kind === "disruption"
       ? cause.before[0]!.timeMs - maxQuietTimeouts * timeoutMs
-      : Math.min(findLeadInMs(outage), findBeginning(outage, logs).timeMs - timeoutMs);
+      : Math.min(findEarliestFaultMs(outage), findBeginning(outage, logs).timeMs - timeoutMs);
   return sliceByTime(logs.listFacts("disconnected"), startMs, isOngoing ? Infinity : last.timeMs);
 }
 
 /** Says which members the others could not reach, unless an exit or the cause says that they were gone. */
 function describeConnections(outage: ExplainedOutage, logs: Logs): Statement[] {
-  const gone = outage.cause.kind === "noQuorum" ? outage.cause.absences : [];
+  const gone = outage.cause.kind === "noQuorum" ? outage.cause.downtimes : [];
   const reports = listReportsAround(outage, logs).filter(
     (report) => !isAboutExit(report, logs) && gone.every(({ member }) => member !== report.peer),
   );

@@ -1,4 +1,4 @@
-/** Tests what the results of the remedies mean for the screen and the exit code. */
+/** Tests what the results of the mitigations mean for the screen and the exit code. */
 
 import { expect, test } from "vitest";
 
@@ -17,12 +17,12 @@ test.for<[Verdict, Verdict[], RegExp, string]>([
   ["holds", ["holds", "vacuous"], /^Every interleaving.*Safety holds/, "pass"],
   ["violated", ["holds"], /up to the first livelock/, "pass"],
   ["unknown", ["holds"], /^Some interleavings/, "unknown"],
-  ["holds", ["vacuous"], /No execution puts safety to the test/, "unknown"],
+  ["holds", ["vacuous"], /No execution exercises the safety properties/, "unknown"],
   ["holds", ["holds", "none found"], /Safety is unknown/, "unknown"],
   ["not checked", ["unknown", "violated"], /ElectionSafety is violated/, "fail"],
 ])("liveness %s with safety %j", async ([liveness, safety, text, answer]) => {
   const report = await explainLogs(writeLogs(...bootstrap));
-  const remedy = {
+  const mitigation = {
     id: "none",
     label: "as it was",
     variant: getVariantByName("etcd-3.4"),
@@ -33,7 +33,7 @@ test.for<[Verdict, Verdict[], RegExp, string]>([
     slowest: undefined,
     recovery: undefined,
   } as const;
-  const remedies = describeMitigations([remedy], { fixes: [], hasPreVote: false });
+  const remedies = describeMitigations([mitigation], { fixes: [], hasPreVote: false });
   expect(remedies.checked.join(" ")).toMatch(text);
   expect(judgeIncident({ ...report, remedies })).toBe(answer);
 });

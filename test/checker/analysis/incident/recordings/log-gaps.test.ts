@@ -1,4 +1,4 @@
-/** A hole costs only what it could refute. */
+/** A gap costs only what it could refute. */
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -9,7 +9,7 @@ import { expect, test } from "vitest";
 
 import {
   explainLogs,
-  listEpisodes,
+  listSegments,
   readLogHistoryOrThrow,
 } from "#test/checker/analysis/incident/helpers.ts";
 import {
@@ -44,10 +44,10 @@ test.for([
   expect(outages).toHaveLength(1);
 });
 
-test("nothing is told of what follows a hole, nor of a round that may have been won in it", async () => {
+test("nothing is told of what follows a gap, nor of a round that may have been won in it", async () => {
   const { story, gaps } = await explainLines(cutLine(200));
   expect(story.map(({ text }) => text).join(" ")).not.toMatch(/lost|won|without winning/);
-  expect(gaps.at(-1)!.text).toMatch(/as far as the line at 05:51:15.* until the one at 05:51:22/);
+  expect(gaps.at(-1)!.text).toMatch(/only up to the line at 05:51:15.* until the one at 05:51:22/);
 });
 
 test("a cut line that begins the outage leaves no other cause in its place", async () => {
@@ -79,7 +79,7 @@ test.for([
   ["the loss of the leader", /(lost lea).*/],
 ] as const)("a step-down with %s cut is not replaced by a member's outage", async ([, cut]) => {
   const { title, outages } = await explainLogs(damage(rejoin, "a.log", cut, "$1"));
-  expect(title).toContain("a leader lost its office, but");
+  expect(title).toContain("the leader changed, but");
   expect(outages).toEqual([]);
 });
 
@@ -100,7 +100,7 @@ test("a term that is cut before a lost line break is not believed", async () => 
 test("a cut line in the first election does not keep a later one from the search", async () => {
   const logs = writeLogs(...bootstrap, ...elect(30, "b", 3, "a", "c"));
   const history = await readLogHistoryOrThrow(...damage(logs, "c.log", /(elected lea).*/, "$1"));
-  expect(listEpisodes(history)).toHaveLength(1);
+  expect(listSegments(history)).toHaveLength(1);
 });
 
 test("the log that lacks an election is named, and no other is asked for", async () => {
@@ -141,7 +141,7 @@ extendedTest(
   },
 );
 
-test("a hole withholds the outage beside it, and leaves another whole", async () => {
+test("a gap withholds the outage beside it, and leaves another whole", async () => {
   const later = [campaign(60, "c", 4), campaign(62, "c", 5), campaign(64, "c", 6)];
   const explainWith = (line: string) =>
     explainLogs(writeLogs(campaign(10, "c", 3), [11, "c", [line]], ...later, [65, "c", stop]));

@@ -1,11 +1,11 @@
 /**
- * Finds the *holes*: the places at which lines are known to be missing inside a log. Each of these shows one:
+ * Finds the *gaps*: the places at which lines are known to be missing inside a log. Each of these shows one:
  *
  *     raft.node: c3 elected lea                          a line that is cut
  *     c3 became candidate at term 9                      after term 4, a term that jumps
  *     raft.node: a1 lost leader a1 at term 8             a step-down without its reason
  *
- * A filter such as grep leaves holes everywhere, and most of them cannot be seen.
+ * A filter such as grep leaves gaps everywhere, and most of them cannot be seen.
  */
 
 import { sortBy, uniq, windowed } from "es-toolkit";
@@ -31,14 +31,14 @@ import type { SourceLocation } from "#traces/files/location.ts";
 import { maxLinesInStep, readFormerLeader } from "./read-facts.ts";
 
 /** The lines are missing at some time after `startMs`, and before `endMs`. */
-export interface Hole {
+export interface LogGap {
   /** The names of those who may have written them. */
   readonly members: readonly string[];
   readonly startMs: number;
   readonly endMs: number;
 }
 
-export const hasHolesEverywhere = (history: LogHistory): boolean =>
+export const hasGapsEverywhere = (history: LogHistory): boolean =>
   lacksInfoLevel(history) ||
   history.sources.some(({ cutLines }) => cutLines.length >= maxCutLines) ||
   listFilteredDespiteCuts(history).length > 0;
@@ -57,16 +57,22 @@ export function listFilteredDespiteCuts({ members, sources }: LogHistory): Membe
   return listFilteredMembers(members, new Set(pairs.flat()));
 }
 
-/** Lists the holes in the order of their starts. */
-export function findHoles({ sources, members }: LogHistory, order: CausallyOrderedEvents): Hole[] {
-  const holes = [
+/** Lists the gaps in the order of their starts. */
+export function findLogGaps(
+  { sources, members }: LogHistory,
+  order: CausallyOrderedEvents,
+): LogGap[] {
+  const logGaps = [
     ...sources.flatMap((source) => locateCutLines(source, order)),
     ...members.flatMap((member) => locateLostLines(member, order)),
   ];
-  return sortBy(holes, ["startMs"]);
+  return sortBy(logGaps, ["startMs"]);
 }
 
-function locateCutLines({ file, cutLines }: FileParseReport, order: CausallyOrderedEvents): Hole[] {
+function locateCutLines(
+  { file, cutLines }: FileParseReport,
+  order: CausallyOrderedEvents,
+): LogGap[] {
   if (cutLines.length === 0) return [];
   const rowOf = ({ line }: HistoryEvent): number => line.location.line;
   const events = sortBy(
@@ -89,7 +95,7 @@ function locateCutLines({ file, cutLines }: FileParseReport, order: CausallyOrde
 function dateCutLine(
   { timestamps }: CutLine,
   neighbors: readonly HistoryEvent[],
-): Omit<Hole, "members"> {
+): Omit<LogGap, "members"> {
   // A file may have its newest line first.
   const times = neighbors.map(({ timeMs }) => timeMs).sort((a, b) => a - b);
   const [startMs = -Infinity, endMs = Infinity] = times.length === 2 ? times : [];
@@ -107,7 +113,7 @@ function dateCutLine(
 }
 
 /** The lines that announce a term or a step-down are missing since the last Raft line of an earlier step. */
-function locateLostLines(member: MemberHistory, order: CausallyOrderedEvents): Hole[] {
+function locateLostLines(member: MemberHistory, order: CausallyOrderedEvents): LogGap[] {
   const signs = new Set<unknown>([...listTermJumps(member), ...listUnexplainedStepDowns(member)]);
   if (signs.size === 0) return [];
   const events = order.byMember.get(member.id)!.filter(({ line }) => line.source === "raft");
@@ -121,13 +127,13 @@ function locateLostLines(member: MemberHistory, order: CausallyOrderedEvents): H
   });
 }
 
-/** Returns the time until which a member's log has holes that begin before `untilMs`, or -Infinity if it has none. */
-export const findEndOfHolesMs = (
-  holes: readonly Hole[],
+/** Returns the time until which a member's log has gaps that begin before `untilMs`, or -Infinity if it has none. */
+export const findEndOfGapsMs = (
+  logGaps: readonly LogGap[],
   member: string,
   untilMs = Infinity,
 ): number =>
-  holes
+  logGaps
     .filter(({ members, startMs }) => members.includes(member) && startMs < untilMs)
     .reduce((latestMs, { endMs }) => Math.max(latestMs, endMs), -Infinity);
 

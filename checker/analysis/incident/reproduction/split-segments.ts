@@ -1,27 +1,27 @@
 /**
- * Splits the logs into episodes (see episodes.ts), by reading the lines of all members in causal order.
+ * Splits the logs into segments (see segments.ts), by reading the lines of all members in causal order.
  *
- * A trace starts with an empty network, so an episode may only begin where the cluster is at rest.
+ * A trace starts with an empty network, so a segment may only begin where the cluster is at rest.
  * There are two such places, and each has its own test:
  *
  * - A *disruption*, such as a campaign, while all running members follow one leader. The test is strict,
  *   because every outage is full of campaigns.
  * - A restart while a majority has a leader. This test is lenient, because the restarted member is often
- *   the very one that had none. A restart during an outage is part of that outage's episode.
+ *   the very one that had none. A restart during an outage is part of that outage's segment.
  */
 
 import type { CausallyOrderedEvents } from "#checker/analysis/logs/history/causal-order.ts";
 import type { LogHistory } from "#checker/analysis/logs/history/history.ts";
 import { isMemberId, noMemberId } from "#checker/analysis/logs/history/identifiers.ts";
 import {
-  findMemberRestartedInEpisode,
-  listEpisodeLines,
+  findMemberRestartedInSegment,
+  listSegmentLines,
   minTraceMembers,
   toNodeId,
-  type EpisodeLine,
-  type EpisodeMember,
-  type LogEpisode,
-} from "./episodes.ts";
+  type SegmentLine,
+  type SegmentMember,
+  type LogSegment,
+} from "./segments.ts";
 import { hoistOwnVotes } from "./expected-lines.ts";
 import { followedLeaderOf } from "./logged-state.ts";
 import { MemberCursor, type Restart } from "./member-cursor.ts";
@@ -31,22 +31,22 @@ interface OrderedLogs {
   readonly order: CausallyOrderedEvents;
   readonly electionMs: number;
   /** By when, and in whose logs, lines are known to be missing. */
-  readonly holes: readonly { readonly members: readonly string[]; readonly endMs: number }[];
+  readonly logGaps: readonly { readonly members: readonly string[]; readonly endMs: number }[];
   /** Returns the IDs of the voters at a time, or null if no log lists them. */
   readonly listVoters: (timeMs: number) => readonly string[] | null;
 }
 
-/** Returns the episodes in chronological order. The bootstrap of a new cluster is not one. */
-export function splitIntoEpisodes(logs: OrderedLogs): LogEpisode[] {
-  const isBootstrap = (episode: LogEpisode) =>
-    findMemberRestartedInEpisode(episode)?.stateBefore.term === 0;
-  return new EpisodeSplitter(logs)
+/** Returns the segments in chronological order. The bootstrap of a new cluster is not one. */
+export function splitIntoSegments(logs: OrderedLogs): LogSegment[] {
+  const isBootstrap = (segment: LogSegment) =>
+    findMemberRestartedInSegment(segment)?.stateBefore.term === 0;
+  return new SegmentSplitter(logs)
     .split()
-    .filter((episode) => listEpisodeLines(episode).length > 0 && !isBootstrap(episode));
+    .filter((segment) => listSegmentLines(segment).length > 0 && !isBootstrap(segment));
 }
 
 /** The kinds of line that begin a disruption: a campaign, a failed quorum check or a transfer. */
-const disruptionKinds: ReadonlySet<EpisodeLine["kind"]> = new Set([
+const disruptionKinds: ReadonlySet<SegmentLine["kind"]> = new Set([
   "startingElection",
   "quorumNotActive",
   "startedElectionForTransfer",
@@ -54,17 +54,17 @@ const disruptionKinds: ReadonlySet<EpisodeLine["kind"]> = new Set([
 
 /**
  * After a longer silence than this, and than two election timeouts, any election line is a disruption.
- * After a shorter one, a line such as a late vote response still belongs to the preceding episode.
+ * After a shorter one, a line such as a late vote response still belongs to the preceding segment.
  */
 const minQuietMs = 5000;
 
 /** How many of a member's next lines are searched for the arrival of an earlier vote request. */
 const maxLinesAhead = 6;
 
-class EpisodeSplitter {
+class SegmentSplitter {
   readonly #logs: OrderedLogs;
   readonly #cursors: readonly MemberCursor[];
-  readonly #episodes: LogEpisode[] = [];
+  readonly #segments: LogSegment[] = [];
   /** The leader of the highest term that a line has named, or null if no line has named one. */
   #latestLeader: { readonly id: string; readonly term: number } | null = null;
   /** Whether the last election line was sorted before the campaign that caused it. */
@@ -75,15 +75,15 @@ class EpisodeSplitter {
     this.#cursors = createCursors(logs);
   }
 
-  /** Returns every episode, including the empty ones. */
-  split(): LogEpisode[] {
+  /** Returns every segment, including the empty ones. */
+  split(): LogSegment[] {
     const quietMs = Math.max(minQuietMs, 2 * this.#logs.electionMs);
     let previousMs: number | null = null;
-    const holes = this.#logs.holes.toSorted((a, b) => b.endMs - a.endMs);
+    const logGaps = this.#logs.logGaps.toSorted((a, b) => b.endMs - a.endMs);
     for (const { line, position, ms, timeMs } of this.#logs.order.all) {
-      while (holes.length > 0 && holes.at(-1)!.endMs <= timeMs) {
-        const { members } = holes.pop()!;
-        for (const cursor of this.#cursors) if (members.includes(cursor.name)) cursor.passHole();
+      while (logGaps.length > 0 && logGaps.at(-1)!.endMs <= timeMs) {
+        const { members } = logGaps.pop()!;
+        for (const cursor of this.#cursors) if (members.includes(cursor.name)) cursor.passGap();
       }
 
       const cursor = this.#cursors.find(({ nextLine }) => nextLine?.line === line);
@@ -95,17 +95,17 @@ class EpisodeSplitter {
       else this.#readElectionLine(cursor, { ...cursor.nextLine, position }, ms, wasQuiet);
       previousMs = ms;
     }
-    this.#finishEpisode();
-    return this.#episodes;
+    this.#finishSegment();
+    return this.#segments;
   }
 
-  #readElectionLine(cursor: MemberCursor, line: EpisodeLine, ms: number | null, wasQuiet: boolean) {
+  #readElectionLine(cursor: MemberCursor, line: SegmentLine, ms: number | null, wasQuiet: boolean) {
     const precedesCampaign = ms !== null && this.#precedesItsCampaign(line, ms);
     const isDisruption = disruptionKinds.has(line.kind) || wasQuiet || precedesCampaign;
     // Since etcd 3.5, the target of a transfer logs two lines that begin a disruption, in one step.
     const continuesDisruption =
       this.#awaitsCampaign || cursor.part.lines.at(-1)?.kind === "startedElectionForTransfer";
-    if (isDisruption && !continuesDisruption && this.#wasAtRest(wasQuiet)) this.#finishEpisode();
+    if (isDisruption && !continuesDisruption && this.#wasAtRest(wasQuiet)) this.#finishSegment();
     this.#awaitsCampaign = precedesCampaign;
 
     cursor.readElectionLine(line);
@@ -115,9 +115,9 @@ class EpisodeSplitter {
   /**
    * When a voter handles a pre-vote or ignores a request because of its lease, it does not log the
    * request's term. With coarse timestamps, that line can therefore be sorted before the campaign
-   * that caused it. The episode must then begin at that line.
+   * that caused it. The segment must then begin at that line.
    */
-  #precedesItsCampaign({ kind, fields }: EpisodeLine, ms: number): boolean {
+  #precedesItsCampaign({ kind, fields }: SegmentLine, ms: number): boolean {
     if (fields.type !== "MsgPreVote" && kind !== "leaseNotExpired") return false;
     const campaign = this.#cursors.find(({ id }) => id === fields.from)?.nextLine;
     if (campaign?.kind !== "startingElection") return false;
@@ -136,7 +136,7 @@ class EpisodeSplitter {
     // A member whose process logs no further lines may have stopped, and need not agree.
     const running = this.#cursors
       .filter((cursor) => cursor.classifyNext() === "lines")
-      // An excerpt or a hole may leave the leader unnamed, but members without one would not have been quiet.
+      // An excerpt or a gap may leave the leader unnamed, but members without one would not have been quiet.
       .filter(({ state }) => !wasQuiet || state.lead !== undefined);
     return running.every(
       ({ state }) =>
@@ -147,7 +147,7 @@ class EpisodeSplitter {
     );
   }
 
-  #noteLeader({ kind, fields: { lead, term = 0 } }: EpisodeLine): void {
+  #noteLeader({ kind, fields: { lead, term = 0 } }: SegmentLine): void {
     if (lead === undefined) return;
     // "lost leader" names the leader of an earlier term. It only serves if no other is known.
     if (kind === "lostLeader") this.#latestLeader ??= { id: lead, term: 0 };
@@ -159,10 +159,10 @@ class EpisodeSplitter {
     const isFirstStart = first.fields.term === 0;
     // Only "newRaft" shows the state with which the model must restart the member.
     if (newRaft !== undefined && !isFirstStart && this.#isOutageOngoing()) {
-      cursor.readRestartWithinEpisode(first, newRaft, position);
+      cursor.readRestartWithinSegment(first, newRaft, position);
     } else {
-      this.#finishEpisode();
-      cursor.readRestartThatBeginsEpisode(restart);
+      this.#finishSegment();
+      cursor.readRestartThatBeginsSegment(restart);
     }
   }
 
@@ -197,7 +197,7 @@ class EpisodeSplitter {
   }
 
   /** Tests whether a vote request among `earlier` arrives in one of the next lines. */
-  #hasRequestInFlight(earlier: readonly EpisodeLine[]): boolean {
+  #hasRequestInFlight(earlier: readonly SegmentLine[]): boolean {
     const { senderByLine } = this.#logs.order;
     const requests = earlier.filter(({ kind }) => kind === "sentVoteRequest");
     return this.#cursors
@@ -205,9 +205,9 @@ class EpisodeSplitter {
       .some((next) => requests.some(({ line }) => line === senderByLine.get(next.line)));
   }
 
-  #finishEpisode(): void {
-    this.#episodes.push(buildEpisode(this.#cursors, this.#logs));
-    for (const cursor of this.#cursors) cursor.beginEpisode();
+  #finishSegment(): void {
+    this.#segments.push(buildSegment(this.#cursors, this.#logs));
+    for (const cursor of this.#cursors) cursor.beginSegment();
   }
 }
 
@@ -233,7 +233,7 @@ function createCursors({ history }: OrderedLogs): MemberCursor[] {
   return cursors.sort((a, b) => a.name.localeCompare(b.name, "en") || compareIds(a, b));
 }
 
-function buildEpisode(cursors: readonly MemberCursor[], logs: OrderedLogs): LogEpisode {
+function buildSegment(cursors: readonly MemberCursor[], logs: OrderedLogs): LogSegment {
   const { order } = logs;
   const lastPosition = Math.max(...cursors.map(({ part }) => part.lines.at(-1)?.position ?? -1));
   const voters = logs.listVoters(order.all[lastPosition]?.timeMs ?? 0);
@@ -244,7 +244,7 @@ function buildEpisode(cursors: readonly MemberCursor[], logs: OrderedLogs): LogE
     return previousLine !== undefined || firstPosition <= lastPosition;
   }
 
-  const members = cursors.map((cursor, i): EpisodeMember => {
+  const members = cursors.map((cursor, i): SegmentMember => {
     const { id, name, part } = cursor;
     return {
       // The trace needs an ID and a name even for a member that never appears in the logs.
@@ -274,7 +274,7 @@ const maxOffsetErrorMs = 1000;
 function estimateClockOffset(
   { log }: MemberCursor,
   { order }: OrderedLogs,
-): EpisodeMember["clockOffset"] {
+): SegmentMember["clockOffset"] {
   if (log === undefined) return { estimateMs: 0, errorMs: maxOffsetErrorMs };
   const clock = order.clocks.offsets.get(log.id);
   // This is the reference clock.
@@ -286,9 +286,9 @@ function estimateClockOffset(
   return { estimateMs: Math.round(clock.offsetMs), errorMs: Math.ceil(errorMs) };
 }
 
-/** Leaves out the members that were removed before an episode, or added after it. */
-function dropNonMembers(members: readonly EpisodeMember[]): readonly EpisodeMember[] {
-  const lines = listEpisodeLines({ members });
+/** Leaves out the members that were removed before a segment, or added after it. */
+function dropNonMembers(members: readonly SegmentMember[]): readonly SegmentMember[] {
+  const lines = listSegmentLines({ members });
   const mentioned = new Set(lines.flatMap(({ fields }) => Object.values<unknown>(fields)));
   const kept = members.filter(({ id, isVoter }) => isVoter || mentioned.has(id));
   return kept.length < minTraceMembers ? members : kept;

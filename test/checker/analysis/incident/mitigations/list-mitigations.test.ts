@@ -1,4 +1,4 @@
-/** Tests which remedies are compared, and from which state. */
+/** Tests which mitigations are compared, and from which state. */
 
 import { readFileSync } from "node:fs";
 
@@ -25,7 +25,7 @@ async function listFor(sources: readonly LogSource[]) {
   return { report, remedies: listMitigations(analysis, match!) };
 }
 
-slowTest("the remedies start before the step that deposes the leader", async () => {
+slowTest("the mitigations start before the step that deposes the leader", async () => {
   const { remedies } = await listFor([{ name: "incident.txt", text: example }]);
   expect(remedies.map(({ id }) => id)).toEqual([
     "none",
@@ -59,7 +59,7 @@ slowTest("PreVote gets no credit for equal timers", async () => {
     expect(toScenarioFile(scenario).memberOverrides).toMatchObject({ kv2: { electionTick: 10 } });
 });
 
-extendedTest("shorter timers are no remedy for a disk that stalls", async () => {
+extendedTest("shorter timers are no mitigation for a disk that stalls", async () => {
   const logs = findSituation("stalled-leader");
   expect((await listFor(logs)).remedies).toEqual([]);
 

@@ -1,30 +1,27 @@
 /**
- * Takes from an outage what a hole could refute. The missing line may have named a leader:
+ * Takes from an outage what a gap could refute. The missing line may have named a leader:
  *
  *     10:41:08  c became candidate at term 3
  *     10:41:10  c became candidate at term 4
  *     10:41:11  raft.node: c elected lea
  *     10:41:30  c became candidate at term 5
  *
- * So this outage ends at 10:41:10, as if the logs did. A hole before it may hide how it began, and then
+ * So this outage ends at 10:41:10, as if the logs did. A gap before it may hide how it began, and then
  * nothing is left of it, unless the leader itself has logged that it lost its office.
  */
 
-import { isVacancy, toClusterOutage } from "./cluster-outages.ts";
+import { isLeaderlessInterval, toClusterOutage } from "./cluster-outages.ts";
 import { isKind, lacksLeader, leaderOf, selectFacts, sliceByTime } from "./facts.ts";
-import type { Hole } from "./holes.ts";
+import type { LogGap } from "./log-gaps.ts";
 import type { Logs } from "./logs.ts";
 import { findBeginning, listFactsIn, maxQuietTimeouts, type Outage } from "./outage.ts";
 import { explainOutage, type ExplainedOutage } from "./outages.ts";
 
 /**
- * If one deposal of a livelock is missing, the rest looks like another outage, with a cause of its own. So
- * two outages of the cluster count as one if little but a hole lies between them.
+ * If one forced step-down of a livelock is missing, the rest looks like another outage, with a cause of its own. So
+ * two outages of the cluster count as one if little but a gap lies between them.
  */
-export function joinAcrossHoles(
-  outages: readonly ExplainedOutage[],
-  logs: Logs,
-): ExplainedOutage[] {
+export function joinAcrossGaps(outages: readonly ExplainedOutage[], logs: Logs): ExplainedOutage[] {
   const joined: ExplainedOutage[] = [];
   for (const outage of outages) {
     const i = joined.findLastIndex(({ isClusterWide }) => isClusterWide);
@@ -36,24 +33,24 @@ export function joinAcrossHoles(
   return joined;
 }
 
-function mayContinue(outage: Outage, { last }: Outage, { holes, listFacts }: Logs): boolean {
+function mayContinue(outage: Outage, { last }: Outage, { logGaps, listFacts }: Logs): boolean {
   const { first, trigger, timeoutMs, isClusterWide } = outage;
   return (
     isClusterWide &&
     first.timeMs <= last.timeMs + maxQuietTimeouts * timeoutMs &&
     sliceByTime(listFacts("started"), last.timeMs, trigger.timeMs).length === 0 &&
-    holes.some(({ startMs, endMs }) => startMs < trigger.timeMs && endMs > last.timeMs)
+    logGaps.some(({ startMs, endMs }) => startMs < trigger.timeMs && endMs > last.timeMs)
   );
 }
 
-/** Returns the outage itself if no hole is near it, else its part before the hole, or null if none is certain. */
+/** Returns the outage itself if no gap is near it, else its part before the gap, or null if none is certain. */
 export function keepCertainPart(
   outage: ExplainedOutage,
   all: readonly Outage[],
   logs: Logs,
 ): ExplainedOutage | null {
-  const hole = findNearbyHole(outage, logs);
-  if (hole === undefined) return outage;
+  const gap = findNearbyGap(outage, logs);
+  if (gap === undefined) return outage;
   // A member's outage is told beside the cluster's only because it goes on, which is now in doubt.
   if (
     !outage.isClusterWide &&
@@ -64,9 +61,9 @@ export function keepCertainPart(
   const { first, trigger, formerLeader, facts, members, timeoutMs } = outage;
   const signs = facts.filter((fact) => members.includes(fact.member) && lacksLeader(fact));
   const last =
-    signs.findLast(({ timeMs }) => trigger.timeMs <= timeMs && timeMs <= hole.startMs) ?? trigger;
+    signs.findLast(({ timeMs }) => trigger.timeMs <= timeMs && timeMs <= gap.startMs) ?? trigger;
   // Any other cause is decided by what happens within a timeout.
-  if (!beginsWithResignation(outage) && last.timeMs < trigger.timeMs + timeoutMs) return null;
+  if (!beginsWithStepDown(outage) && last.timeMs < trigger.timeMs + timeoutMs) return null;
 
   const span = { first, trigger, last, formerLeader };
   const part = outage.isClusterWide
@@ -74,31 +71,31 @@ export function keepCertainPart(
     : { ...outage, ...span, facts: listFactsIn(span, logs) };
   // The part must not pass for the trouble of a single member.
   const { isClusterWide } = outage;
-  const keepsScope = part.isClusterWide === isClusterWide || isVacancy(outage, logs);
+  const keepsScope = part.isClusterWide === isClusterWide || isLeaderlessInterval(outage, logs);
   if (part.members.length === 0 || !keepsScope) return null;
   return explainOutage(
-    { ...part, isClusterWide, isOngoing: false, lastBeyondHole: outage.last },
+    { ...part, isClusterWide, isOngoing: false, lastBeyondGap: outage.last },
     logs,
   );
 }
 
-/** Tests whether lines name a leader before an outage, and one of a later term at its end. No hole refutes that. */
+/** Tests whether lines name a leader before an outage, and one of a later term at its end. No gap refutes that. */
 export function endsInLaterTerm({ trigger, last }: Outage, { facts }: Logs): boolean {
   if (!isKind(last, "elected", "follows")) return false;
   const before = selectFacts(sliceByTime(facts, 0, trigger.timeMs), "elected", "follows").at(-1);
   return before !== undefined && before.term < last.term;
 }
 
-function findNearbyHole(outage: Outage, logs: Logs): Hole | undefined {
+function findNearbyGap(outage: Outage, logs: Logs): LogGap | undefined {
   const { first, trigger, last, isOngoing, timeoutMs } = outage;
   const quietMs = maxQuietTimeouts * timeoutMs;
   const beginningMs = Math.min(first.timeMs, findBeginning(outage, logs).timeMs);
-  const fromMs = beginsWithResignation(outage) ? trigger.timeMs : beginningMs - quietMs;
+  const fromMs = beginsWithStepDown(outage) ? trigger.timeMs : beginningMs - quietMs;
   const untilMs = last.timeMs + (leaderOf(last) === null ? quietMs : 0);
-  return logs.holes.find(
+  return logs.logGaps.find(
     ({ startMs, endMs }) => endMs > fromMs && (isOngoing || startMs < untilMs),
   );
 }
 
-const beginsWithResignation = ({ trigger, formerLeader }: Outage): boolean =>
+const beginsWithStepDown = ({ trigger, formerLeader }: Outage): boolean =>
   trigger.member === formerLeader && isKind(trigger, "deposed", "lostQuorum", "exited", "failed");

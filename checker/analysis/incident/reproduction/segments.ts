@@ -1,14 +1,14 @@
 /**
- * An *episode* is the part of the logs that one trace reproduces: from a restart or a disruption until
+ * A *segment* is the part of the logs that one trace reproduces: from a restart or a disruption until
  * the members agree on a leader again.
  *
- *     10:00:00  a1 is starting a new election at term 7       an episode begins
+ *     10:00:00  a1 is starting a new election at term 7       a segment begins
  *     10:00:00  b2 […] cast MsgVote for a1 […] at term 8
  *     10:00:00  raft.node: b2 elected leader a1 at term 8     and ends
  *     14:30:00  newRaft c3 [peers: [], term: 8, …]            the next one begins
  *
- * etcd logs neither client writes nor heartbeats, so the hours between two episodes cannot be
- * reconstructed. split-episodes.ts finds the episodes. This file defines them, and cuts them further.
+ * etcd logs neither client writes nor heartbeats, so the hours between two segments cannot be
+ * reconstructed. split-segments.ts finds the segments. This file defines them, and cuts them further.
  */
 
 import { partition } from "es-toolkit";
@@ -17,44 +17,44 @@ import { asNodeId, type NodeId } from "#model/raft/ids.ts";
 import type { LogLineToReproduce } from "./expected-lines.ts";
 import { applyLine, type LoggedMemberState } from "./logged-state.ts";
 
-export interface LogEpisode {
+export interface LogSegment {
   /** All members of the cluster, sorted by name. */
-  readonly members: readonly EpisodeMember[];
+  readonly members: readonly SegmentMember[];
   /** Whether the messages to a member that is down wait for its restart. */
   readonly queuesWhileDown?: true;
 }
 
-/** A position in `LogEpisode.members`, from 0. The model numbers the same members from 1. */
+/** A position in `LogSegment.members`, from 0. The model numbers the same members from 1. */
 export type MemberIndex = number;
 
 export const toNodeId = (member: MemberIndex): NodeId => asNodeId(member + 1);
 export const toMemberIndex = (node: NodeId): MemberIndex => node - 1;
 
-/** A member's log lines and known state during one episode. */
-export interface EpisodeMember {
+/** A member's log lines and known state during one segment. */
+export interface SegmentMember {
   readonly name: string;
   readonly id: string;
-  /** The election lines of this episode, or null if the member's log is missing or begins later. */
-  readonly lines: readonly EpisodeLine[] | null;
+  /** The election lines of this segment, or null if the member's log is missing or begins later. */
+  readonly lines: readonly SegmentLine[] | null;
   readonly isVoter: boolean;
   /** The state shown by the member's earlier lines. */
   readonly stateBefore: LoggedMemberState;
-  /** If this member's restart begins the episode, the Raft lines that it logged then. Otherwise none. */
+  /** If this member's restart begins the segment, the Raft lines that it logged then. Otherwise none. */
   readonly restartLines: readonly LogLineToReproduce[];
-  /** What follows the episode in this member's log: more lines, a restart, or nothing. */
+  /** What follows the segment in this member's log: more lines, a restart, or nothing. */
   readonly followedBy: "lines" | "restart" | "nothing";
   /** What to add to this member's timestamps to convert them to the common reference clock. */
   readonly clockOffset: { readonly estimateMs: number; readonly errorMs: number };
 }
 
-export type EpisodeLine = LogLineToReproduce & {
+export type SegmentLine = LogLineToReproduce & {
   /** The line's position in the causal order of all members' lines. */
   readonly position: number;
   /** If the member prints this line because it restarts, the "newRaft" line that follows it. */
   readonly restart?: LogLineToReproduce;
 };
 
-/** Refers to `episode.members[member].lines[index]`. */
+/** Refers to `segment.members[member].lines[index]`. */
 export interface LineReference {
   readonly member: MemberIndex;
   readonly index: number;
@@ -64,16 +64,16 @@ export interface LineReference {
 export const minTraceMembers = 2;
 
 /** Returns the lines of all members in causal order. */
-export const listEpisodeLines = ({ members }: LogEpisode): EpisodeLine[] =>
+export const listSegmentLines = ({ members }: LogSegment): SegmentLine[] =>
   members.flatMap(({ lines }) => lines ?? []).sort((a, b) => a.position - b.position);
 
-/** Returns the member whose restart begins the episode, if any. */
-export const findMemberRestartedInEpisode = ({ members }: LogEpisode): EpisodeMember | undefined =>
+/** Returns the member whose restart begins the segment, if any. */
+export const findMemberRestartedInSegment = ({ members }: LogSegment): SegmentMember | undefined =>
   members.find(({ restartLines }) => restartLines.length > 0);
 
-/** Returns the part of an episode that precedes a position in the causal order. */
-export function truncateEpisode(episode: LogEpisode, end: number): LogEpisode {
-  const members = episode.members.map((member): EpisodeMember => {
+/** Returns the part of a segment that precedes a position in the causal order. */
+export function truncateSegment(segment: LogSegment, end: number): LogSegment {
+  const members = segment.members.map((member): SegmentMember => {
     const lines = member.lines ?? [];
     const firstDropped = lines.find(({ position }) => position >= end);
     if (firstDropped === undefined) return member;
@@ -84,9 +84,9 @@ export function truncateEpisode(episode: LogEpisode, end: number): LogEpisode {
   return { members };
 }
 
-/** Returns the part of an episode that begins at a position in the causal order. */
-export function dropEpisodeStart(episode: LogEpisode, start: number): LogEpisode {
-  const members = episode.members.map((member): EpisodeMember => {
+/** Returns the part of a segment that begins at a position in the causal order. */
+export function dropSegmentStart(segment: LogSegment, start: number): LogSegment {
+  const members = segment.members.map((member): SegmentMember => {
     const [dropped, lines] = partition(member.lines ?? [], ({ position }) => position < start);
     const last = dropped.at(-1);
     if (last === undefined) return member;
@@ -101,24 +101,24 @@ export function dropEpisodeStart(episode: LogEpisode, start: number): LogEpisode
 const beforeAllLines = -1;
 
 /**
- * Lets an episode that begins with a restart begin just before it, or returns null for any other.
+ * Lets a segment that begins with a restart begin just before it, or returns null for any other.
  * etcd delivers the messages that it queued as soon as a peer connects. The reply can then depose a leader
  * before its next heartbeat, which no execution can match if it starts with an empty network.
  */
-export function beginBeforeRestart(episode: LogEpisode): LogEpisode | null {
-  const restarted = findMemberRestartedInEpisode(episode);
+export function beginBeforeRestart(segment: LogSegment): LogSegment | null {
+  const restarted = findMemberRestartedInSegment(segment);
   const [first, restart] = restarted?.restartLines ?? [];
   if (restarted === undefined || first === undefined || restart === undefined) return null;
 
   const lines = [{ ...first, restart, position: beforeAllLines }, ...(restarted.lines ?? [])];
-  const members = episode.members.map((member) =>
+  const members = segment.members.map((member) =>
     member === restarted ? { ...member, lines, restartLines: [] } : member,
   );
   return { members, queuesWhileDown: true };
 }
 
 /** The kinds of line that a member prints only in a campaign of its own, after its first line. */
-export const campaignLineKinds: ReadonlySet<EpisodeLine["kind"]> = new Set([
+export const campaignLineKinds: ReadonlySet<SegmentLine["kind"]> = new Set([
   "becamePreCandidate",
   "becameCandidate",
   "sentVoteRequest",
@@ -129,7 +129,7 @@ export const campaignLineKinds: ReadonlySet<EpisodeLine["kind"]> = new Set([
 ]);
 
 /** Tests whether a log begins with this line, although the same election printed earlier ones. */
-export function beginsMidElection(first: EpisodeLine | undefined): boolean {
+export function beginsMidElection(first: SegmentLine | undefined): boolean {
   if (first?.line.order !== 0 || first.restart !== undefined) return false;
 
   const { kind, fields } = first;

@@ -1,22 +1,22 @@
 /**
- * Finds the *deaths*: the absences that no exit announced, but that a member's own log bears out.
+ * Finds the *crashes*: the downtimes that no exit announced, but that a member's own log bears out.
  *
  *     b.log   10:41:07  failed to read a1 on stream Message (… EOF)
  *     a.log   10:41:31  etcd Version: 3.4.23
  *
- * The first line alone proves no death, since a firewall can close connections too. But a member behind a
+ * The first line alone proves no crash, since a firewall can close connections too. But a member behind a
  * firewall would report its lost peers. Here a's log has nothing between that line and its next start.
  */
 
-import { selectAbsences, type Absence } from "./absences.ts";
+import { selectDowntimes, type Downtime } from "./downtimes.ts";
 import { sliceByTime } from "./facts.ts";
 import type { Logs } from "./logs.ts";
 
-/** Lists the deaths that last from `startMs` to `endMs`, or longer. */
-export const listDeaths = (startMs: number, endMs: number, logs: Logs): Absence[] =>
-  selectAbsences(logs.absences, startMs, endMs).filter((absence) => isDeath(absence, logs));
+/** Lists the crashes that last from `startMs` to `endMs`, or longer. */
+export const listCrashes = (startMs: number, endMs: number, logs: Logs): Downtime[] =>
+  selectDowntimes(logs.downtimes, startMs, endMs).filter((downtime) => isCrash(downtime, logs));
 
-function isDeath({ member, evidence }: Absence, logs: Logs): boolean {
+function isCrash({ member, evidence }: Downtime, logs: Logs): boolean {
   if (evidence.kind !== "disconnected") return false;
   const next = sliceByTime(logs.listFactsOf(member), evidence.timeMs).find(
     ({ source }) => source.position > evidence.source.position,
