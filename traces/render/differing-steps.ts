@@ -12,7 +12,7 @@ import type { TraceStep } from "#traces/format/documents.ts";
 import { isVoteRequest, nameMessageType, receivedMessageOf } from "./messages.ts";
 import type { StepDifferences } from "./timeline.ts";
 import type { TraceTimelineStep } from "./trace-timeline.ts";
-import { formatMessageFields, formatOwnState, formatValue, spellOutValue } from "./values.ts";
+import { fieldLabels, formatMessageFields, formatOwnState, formatValue, spellOutValue } from "./values.ts";
 
 /** Returns the differences of a step, without those that merely follow from another. */
 export function selectMainDifferences({ differs = [], differences = [] }: TraceStep) {
@@ -61,22 +61,6 @@ export function describeStepContext({ member, before, traceStep }: TraceTimeline
     facts.push(`custom state was ${formatOwnState({ ...state, own })}`);
   return facts.join("; ");
 }
-
-/** Readable names for the fields whose names in the model are abbreviated or unclear. */
-const fieldLabels: Readonly<Record<string, string>> = {
-  lead: "leader",
-  commit: "commit index",
-  applied: "applied index",
-  log: "terms in the log",
-  votes: "votes received",
-  reads: "pending reads",
-  pendingConfIndex: "index of the pending change",
-  leadTransferee: "transferee",
-  electionElapsed: "election timer",
-  heartbeatElapsed: "heartbeat timer",
-  timeout: "election timeout",
-  own: "custom state",
-};
 
 const labelField = (field: string): string =>
   Object.hasOwn(fieldLabels, field)

@@ -26,6 +26,8 @@ export interface TracePageData {
 export interface ReportPageOptions {
   /** Replaces the title that the trace's claim would give. */
   readonly title?: string;
+  /** Other properties that the trace violates. A livelock, for example, also prevents every commit. */
+  readonly alsoViolated?: readonly string[];
   readonly links?: readonly PageLink[];
   /** The path of the trace's JSON file. The page includes it in the suggested replay command. */
   readonly jsonPath?: string | undefined;
@@ -56,7 +58,7 @@ export interface PlaygroundStart {
 
 /** Returns the title and summary that are shown at the top of the page. */
 export const buildPageHeaderData = (data: TracePageData): PageHeaderData => ({
-  ...buildTraceHeader(data.trace),
+  ...buildTraceHeader(data.trace, data.options?.alsoViolated),
   ...(data.options?.starts && { title: `Playground: ${data.trace.variant}` }),
   ...(data.options?.title !== undefined && { title: data.options.title }),
   links: data.options?.links ?? [],
@@ -77,7 +79,7 @@ const presentTrace = memoizeByObject((trace: Trace) => {
   return { timeline: { ...timeline, eventNumbers }, cycleHeading };
 });
 
-function buildTraceHeader(trace: Trace) {
+function buildTraceHeader(trace: Trace, alsoViolated?: readonly string[]) {
   const { reason, claim, members } = trace;
   const length = formatCountWithNoun(trace.steps.length, "step");
   const startsWithName = members.some(({ name }) => reason.startsWith(name));
@@ -91,7 +93,7 @@ function buildTraceHeader(trace: Trace) {
   const { Rules, Overrides, Start, Network } = describeTraceConfiguration(trace);
   const model = trace.scenarioSettings.memberOverrides ? `${Rules}, but ${Overrides}` : Rules;
   return {
-    title: formatTraceTitle(trace),
+    title: formatTraceTitle(trace, alsoViolated),
     paragraphs: [cycleHeading ? `${finding} ${upperFirst(cycleHeading)}.` : finding],
     subtitle: `Model: ${model}. Scenario: ${Start}. Network: ${Network}. Length: ${length}.`,
   };

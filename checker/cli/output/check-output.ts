@@ -19,6 +19,7 @@ import { join } from "node:path";
 import { compact, dropWhile, sumBy, uniq, partition, zip } from "es-toolkit";
 
 import { isAboutSafety } from "#checker/verdict/result.ts";
+import { formatCounterexampleTable } from "#checker/model-check/check/report/counterexample-table.ts";
 import { stateHeadline, formatRowHeadline } from "#checker/model-check/check/report/headline.ts";
 import { contrastRows } from "#checker/model-check/check/report/differences.ts";
 import { findShownTrace, findStuckRun } from "#checker/model-check/check/report/files.ts";
@@ -46,7 +47,6 @@ import {
   decideOverallVerdict,
   findPrimaryFailure,
 } from "#checker/model-check/check/primary-failure.ts";
-import { formatCounterexample } from "#traces/render/counterexample.ts";
 import { formatDuration, formatWithThousandsSeparators, wrapText } from "#traces/util/format.ts";
 import { quorateVersion } from "#traces/util/version.ts";
 import { chooseHint } from "./hints.ts";
@@ -113,7 +113,7 @@ function formatOneCheck(row: Row, verbose: boolean): (readonly string[])[] {
   const footnote = explainAssumptionMarker(listCells([row]));
   const table = showsTable ? [formatScenario([row]), formatSentences([footnote])] : [];
   const lead = isSuspected ? ["The cluster seemed stuck after these events:"] : [];
-  return [formatSentences(listNotes(row)), lead, formatCounterexample(trace, verbose), ...table];
+  return [formatSentences(listNotes(row)), lead, formatCounterexampleTable(trace, verbose), ...table];
 }
 
 /**

@@ -225,7 +225,7 @@ export function mergeStages(branch: Branch): Branch {
     if (path.take(matches, action.member)) continue;
     throw new UsageError(
       hasSwitch(branch)
-        ? `A trace has one variant, and step ${steps.length + 1} differs in ${setup.variant.name}. To keep this branch, press “Save page”. To get a trace, go to step ${steps.length}, and switch there.`
+        ? `A trace has one variant, and step ${steps.length + 1} differs in ${setup.variant.name}. To keep this branch, press “Save page”. To get a trace instead, go to step ${steps.length} and switch there. That replaces all later steps of this branch, so save the page first.`
         : `That needs a wider network, which forbids step ${steps.length + 1}.`,
     );
   }

@@ -12,7 +12,7 @@ import { savedTraceName } from "#traces/render/replay-command.ts";
 import { getTip, type Branch } from "./branch.ts";
 import { Help, useMoveKeys, withKey } from "./keys.tsx";
 import { CommonMoves, OccasionalMoves } from "./member-menu.tsx";
-import { choosePreVoteMove, describeMoveFailure, listNextSteps } from "./moves.ts";
+import { describeMoveFailure, listNextSteps } from "./moves.ts";
 import { saveBranch } from "./record.ts";
 import { copyLink, downloadPage, downloadTrace } from "./save.ts";
 import type { Session } from "./session.ts";
@@ -34,13 +34,14 @@ export function Tools({ session }: SessionProps) {
       {start.root === null ? (
         <button onClick={() => session.say(start.refusal)}>What if?</button>
       ) : (
-        <button
-          {...withKey("undo")}
-          aria-disabled={!session.canUndo}
-          onClick={() => session.undo()}
-        >
-          Undo
-        </button>
+        <>
+          <button {...withKey("undo")} aria-disabled={!session.canUndo} onClick={() => session.undo()}>
+            Undo
+          </button>
+          <button {...withKey("redo")} class="redo" aria-disabled={!session.canRedo} onClick={() => session.redo()}>
+            Redo
+          </button>
+        </>
       )}
       <StartSelect session={session} />
       <Help />
@@ -158,7 +159,7 @@ function VariantSwitches({ session, branch }: BranchProps) {
     <>
       <button
         {...withKey("preVote")}
-        onClick={() => session.move(...choosePreVoteMove(branch))}
+        onClick={() => session.togglePreVote(branch)}
       >{`Turn PreVote ${hasPreVote ? "off" : "on"}`}</button>
       <select
         aria-label="Variant"

@@ -26,6 +26,7 @@ const shortcuts = {
   preVote: { key: "v", text: "Turn PreVote on or off" },
   goToStep: { key: "g", text: "Go to a step by its number" },
   undo: { key: "u", text: "Undo a move" },
+  redo: { key: "U", text: "Redo what Undo took back" },
 };
 
 export type Shortcut = keyof typeof shortcuts;

@@ -26,7 +26,7 @@ import {
   timeOutNext,
 } from "./runs.ts";
 import { maxRunSteps } from "./scheduler.ts";
-import { switchPreVote, switchRelease } from "./variant-switches.ts";
+import { needsUpgradeForPreVote, preVoteRelease, switchPreVote, switchRelease } from "./variant-switches.ts";
 
 /** A branch, and the moves that led to it. */
 export interface Position {
@@ -52,7 +52,7 @@ export interface PlaygroundMove {
    * | partition | The IDs on one side, such as "12" for 1 and 2 |
    * | play, run | A random seed                                 |
    * | seek      | A number of steps                             |
-   * | release   | A release's name, such as "etcd-3.6"          |
+   * | release   | A name such as "etcd-3.6", or "original"      |
    * | prevote   | "off", or "" to turn it on                    |
    */
   readonly argument: string;
@@ -137,22 +137,18 @@ const moves = {
     if (recoveryMs === Infinity) outcome = `In this run, no leader is stable within ${limit}.`;
     return { branch: extendBranch(branch, steps), outcome };
   },
-  release: (branch, name) => ({ branch: switchRelease(branch, name) }),
+  release(branch, name) {
+    const { variant } = getTip(branch).setup;
+    const switched = switchRelease(branch, name);
+    if (name !== preVoteRelease || !needsUpgradeForPreVote(variant)) return { branch: switched };
+    const outcome = `The servers of ${variant.name} cannot enable PreVote, so the members now run etcd 3.4, the first release that can.`;
+    return { branch: switched, outcome };
+  },
   prevote: (branch, setting) => ({ branch: switchPreVote(branch, setting !== "off") }),
 } satisfies Record<
   string,
   (branch: Branch, argument: string) => Pick<Position, "branch" | "outcome">
 >;
-
-/** Returns the kind and argument of the move that turns PreVote on, or off if every member has it. */
-export function choosePreVoteMove(branch: Branch): [PlaygroundMove["kind"], string] {
-  const { cluster, setup } = getTip(branch);
-  const { wording, module } = setup.variant.rules;
-  if (cluster.memberRules.every(({ preVote }) => preVote)) return ["prevote", "off"];
-  // No server before 3.4 can enable PreVote, and that of its library has bugs (etcd#9586).
-  const needsUpgrade = wording === "3.1" && module === undefined;
-  return needsUpgrade ? ["release", "etcd-3.4+prevote"] : ["prevote", ""];
-}
 
 /**
  * These limits keep a page responsive, whether it follows a link or is left running. Play stops

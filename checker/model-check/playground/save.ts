@@ -1,4 +1,4 @@
-/** Saves an execution as a file or a link. Each such function returns what to tell the reader. */
+/** Saves an execution as a file or a link. A function that saves returns the message to show to the reader. */
 
 import type { Trace } from "#traces/format/documents.ts";
 import { withEvents } from "#traces/render/counterexample.ts";
@@ -47,6 +47,12 @@ export function writeQuery(values: Readonly<Record<string, string | null>>, step
   const url = Object.assign(new URL(location.href), { search: `${query}`, hash });
   if (url.href !== location.href) history.replaceState(null, "", url);
 }
+
+/**
+ * Leaves the current URL behind as an entry in the browser's history. Later changes of the URL replace a new
+ * entry, so the Back button restores the run even after a reload.
+ */
+export const addHistoryEntry = (): void => history.pushState(null, "", location.href);
 
 /** Selects the step at which a copy was saved, unless its URL names another step or execution. */
 export function restoreSavedStep(): void {

@@ -12,6 +12,7 @@
 import { attempt } from "es-toolkit";
 
 import type { PlaygroundStart } from "#traces/render/trace-page.ts";
+import { readStepFromUrl } from "#traces/render/html/page-helpers.tsx";
 import { prefersReducedMotion, type Playback } from "#traces/render/html/playback.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import type { ModuleFiles } from "#traces/render/replay-command.ts";
@@ -37,14 +38,15 @@ import {
   type Destination,
 } from "./navigation.ts";
 import { openStart, opensRunning, type OpenedStart, type Page } from "./open-start.ts";
-import { writeQuery } from "./save.ts";
+import { choosePreVoteToggle } from "./prevote-toggle.ts";
+import { addHistoryEntry, writeQuery } from "./save.ts";
 
 export interface SessionState {
   /** What the reader began from: a trace, a lesson, or free play. */
   readonly start: OpenedStart;
   /** Null if the page can only show its trace. The page then offers no moves. */
   readonly position: Position | null;
-  /** The answer to the reader's last command, such as why a move is impossible. It may be empty. */
+  /** The response to the reader's last command, such as why a move is impossible. It may be empty. */
   readonly notice: string;
   /** The position from which the reader has asked to compare random runs with and without PreVote. */
   readonly comparison: Position | null;
@@ -52,6 +54,8 @@ export interface SessionState {
   readonly linksByStart: Readonly<Record<number, string | null>>;
   /** What the page showed before each command that Undo can take back, oldest first. */
   readonly history: readonly Snapshot[];
+  /** What the page showed before each Undo that Redo can take back. The latest Undo comes last. */
+  readonly undone: readonly Snapshot[];
 }
 
 interface Snapshot extends Pick<SessionState, "start" | "linksByStart"> {
@@ -95,27 +99,54 @@ export class Session {
     return this.state.history.length > 0 || this.state.position?.previous !== undefined;
   }
 
-  /** Takes back the last command. A page that a link has opened has no history, but it has the link's moves. */
-  undo(): void {
-    const { history, start } = this.state;
-    const snapshot = history.at(-1);
-    if (snapshot !== undefined) {
-      const { destination, ...restored } = snapshot;
-      if (restored.start !== start) writeQuery({ start: formatStart(restored.start.index) });
-      this.update({ ...restored, history: history.slice(0, -1) });
-      return this.#goTo(destination);
-    }
-
-    const destination = findUndoDestination(this.#requirePosition(), start.slides, this.place);
-    if (destination === null) this.say("There is no move to undo.");
-    else this.#goTo(destination);
+  get canRedo(): boolean {
+    return this.state.undone.length > 0;
   }
 
+  /** Takes back the last command. A page that a link has opened has no history, but it has the link's moves. */
+  undo(): void {
+    const { history, undone, start, linksByStart } = this.state;
+    const destination =
+      history.at(-1)?.destination ??
+      findUndoDestination(this.#requirePosition(), start.slides, this.place);
+    if (destination === null) return this.say("There is no move to undo.");
+
+    // One entry is enough for a series of Undos, because it has all the moves that they take back.
+    if (undone.length === 0) this.#keepInBrowserHistory();
+    this.update({ history: history.slice(0, -1), undone: [...undone, this.#takeSnapshot()] });
+    this.#restore(history.at(-1) ?? { start, linksByStart, destination });
+  }
+
+  redo(): void {
+    const { history, undone } = this.state;
+    const snapshot = undone.at(-1);
+    if (snapshot === undefined) return this.say("There is nothing to redo.");
+    this.update({ history: [...history, this.#takeSnapshot()], undone: undone.slice(0, -1) });
+    this.#restore(snapshot);
+  }
+
+  /** Drops all moves. A playground returns to its opening state, and a trace to its beginning. */
   startOver(): void {
     const { root } = this.state.start;
     if (root === null) return;
-    if (this.state.position !== root) this.#remember();
-    this.#goTo({ position: root });
+    if (this.state.position !== root) {
+      this.#remember();
+      this.#keepInBrowserHistory();
+    }
+    this.#goTo(this.starts.length > 0 ? { position: root } : { position: root, step: -1 });
+  }
+
+  /** Shows the moves that the URL names, after the Back or Forward button has changed it. */
+  followUrl(): void {
+    this.#remember();
+    const opening = openStart(this.page);
+    const { position } = opening;
+    if (position !== null) this.#goTo({ position, step: readStepFromUrl() ?? Infinity });
+    this.update(opening);
+  }
+
+  togglePreVote(branch: Branch): void {
+    this.move(...choosePreVoteToggle(this.#requirePosition(), branch));
   }
 
   /** Plays the next slide, or opens the next lesson if this one is over. */
@@ -124,12 +155,14 @@ export class Session {
     const destination = findNextSlide(slides, place);
     if (destination === null) return this.chooseStart((index + 1) % this.starts.length);
     this.#remember();
+    if (place.course === "left") this.#keepInBrowserHistory();
     this.#goTo(destination);
   }
 
   /** Opens another of `starts`, with the moves that the reader has made there before. */
   chooseStart(index: number): void {
     this.#remember();
+    this.#keepInBrowserHistory();
     const linksByStart = {
       ...this.state.linksByStart,
       [this.state.start.index]: this.#formatPlayedLink(),
@@ -212,7 +245,7 @@ export class Session {
     if (countStepsBeforeMove(position, this.playback) > branchLength)
       return `Faults stop at step ${branchLength + 1}. A branch cannot begin later, because the model changes there.`;
 
-    // A move's outcome is told once all its steps have been played. A lesson draws its own conclusion.
+    // A move's outcome is shown once all its steps have been played. A lesson draws its own conclusion.
     const hasUnplayedSteps = this.playback.played < this.stepCount - 1;
     if (hasUnplayedSteps || this.isFollowingLesson) return "";
     return position.outcome ?? "";
@@ -241,12 +274,27 @@ export class Session {
     this.#goTo({ position, step: position.moves.at(-1)!.after, goal });
   }
 
-  /** Notes what the page shows, so that Undo can return to it. */
+  /** Records what the page shows, so that Undo can return to it. */
   #remember(): void {
-    const { start, position, linksByStart, history } = this.state;
-    if (position === null) return;
-    const destination = pinDestination(position, this.playback);
-    this.update({ history: [...history, { start, linksByStart, destination }] });
+    if (this.state.position === null) return;
+    this.update({ history: [...this.state.history, this.#takeSnapshot()], undone: [] });
+  }
+
+  #takeSnapshot(): Snapshot {
+    const { start, linksByStart } = this.state;
+    return { start, linksByStart, destination: pinDestination(this.#requirePosition(), this.playback) };
+  }
+
+  #restore({ destination, ...restored }: Snapshot): void {
+    if (restored.start !== this.state.start) writeQuery({ start: formatStart(restored.start.index) });
+    this.update(restored);
+    this.#goTo(destination);
+  }
+
+  /** Call this before a command that removes moves from the URL. Undo alone would not survive a reload. */
+  #keepInBrowserHistory(): void {
+    this.saveLink();
+    addHistoryEntry();
   }
 
   /**

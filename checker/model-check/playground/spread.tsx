@@ -7,7 +7,8 @@ import { Prose } from "#traces/render/html/page-helpers.tsx";
 import { TailPlot, type Curve } from "#traces/render/html/tail-plot.tsx";
 import { formatDuration } from "#traces/util/format.ts";
 import { extendBranch, getTip, listViolations, type Branch } from "./branch.ts";
-import { choosePreVoteMove, describeMoveFailure, moveAtEnd, type Position } from "./moves.ts";
+import { describeMoveFailure, moveAtEnd, type Position } from "./moves.ts";
+import { choosePreVoteMove } from "./prevote-toggle.ts";
 import { followedTimeouts, horizonTimeouts, quorumTimeouts, runUntilStable } from "./runs.ts";
 
 const runCount = 100;

@@ -7,6 +7,7 @@ import { attempt } from "es-toolkit";
 import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 
 import { findOpeningStep } from "#traces/render/trace-viewer.tsx";
+import { useUrlListener } from "#traces/render/html/page-helpers.tsx";
 import { usePlayback } from "#traces/render/html/playback.ts";
 import { describeMoveFailure, moveAtEnd, type Position } from "./moves.ts";
 import { openStart, opensRunning, type Page } from "./open-start.ts";
@@ -19,6 +20,7 @@ export function useSession(page: Page): { session: Session; view: View } {
     comparison: null,
     linksByStart: {},
     history: [],
+    undone: [],
   }));
   const update: UpdateState = (changes) => setState((current) => ({ ...current, ...changes }));
   const { position } = state;
@@ -44,16 +46,16 @@ export function useSession(page: Page): { session: Session; view: View } {
 /** A browser refuses more than about ten changes of the URL in a second. At normal speed, a frame is longer. */
 const minUrlIntervalMs = 300;
 
-/** Keeps the URL at the execution on the screen, also while that plays. */
+/** Keeps the URL and the execution on the screen in step, both while it plays and when the reader goes Back. */
 function useCurrentUrl(session: Session): void {
   const { position } = session.state;
   const { step, goal } = session.playback;
-  const written = useRef({ position, timeMs: 0 });
+  const written = useRef({ position, timeMs: 0, query: "" });
 
   useLayoutEffect(() => {
     function write(): void {
-      written.current = { position, timeMs: Date.now() };
       session.saveLink();
+      written.current = { position, timeMs: Date.now(), query: location.search };
     }
     const isOnlyLater = goal !== null && position === written.current.position;
     const waitMs = isOnlyLater ? written.current.timeMs + minUrlIntervalMs - Date.now() : 0;
@@ -61,6 +63,11 @@ function useCurrentUrl(session: Session): void {
     const timer = setTimeout(write, waitMs);
     return () => clearTimeout(timer);
   }, [position, step, goal]);
+
+  // If only the step differs, as after a link to a step, playback follows the URL by itself.
+  useUrlListener("popstate", () => {
+    if (location.search !== written.current.query) session.followUrl();
+  });
 }
 
 /** Appends further ticks to the branch, with random timeouts. Returns whether that was possible. */

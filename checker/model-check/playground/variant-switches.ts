@@ -3,6 +3,7 @@
  * For example, a branch in etcd-3.4 goes on in etcd-3.4+prevote. No member restarts for that.
  */
 
+import { readSetup } from "#checker/core/exhaustive/traces/concrete-steps.ts";
 import { modelsMembership } from "#model/cluster/variants/borrowed-rules.ts";
 import {
   appendTimeRules,
@@ -19,8 +20,20 @@ import { findClosestVariant } from "#traces/render/configuration.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { getTip, switchVariant, type Branch } from "./branch.ts";
 
+/** In a link, this name stands for the trace's own variant, which need not be a built-in one. */
+export const originalVariant = "original";
+
+/** The first release whose servers can enable PreVote. */
+export const preVoteRelease = "etcd-3.4+prevote";
+
+export const needsUpgradeForPreVote = ({ rules }: RaftVariant): boolean =>
+  rules.wording === "3.1" && rules.module === undefined;
+
 /** @throws UsageError if the release is unknown, or cannot continue the branch's membership changes. */
 export function switchRelease(branch: Branch, name: string): Branch {
+  if (name === originalVariant)
+    return switchVariant(branch, readSetup(branch.trace).variant, "timers");
+
   const release = etcdVariants.find((known) => known.name === name);
   if (release === undefined) throw new UsageError("There is no such release.");
   return switchVariant(branch, keepMembershipRules(branch, release), "timers");

@@ -13,6 +13,7 @@
 
 import { compact, range, uniqBy } from "es-toolkit";
 
+import { labelMembers } from "#checker/real-code/run/labels.ts";
 import {
   createHeading,
   createRemark,
@@ -44,7 +45,6 @@ import { listLastMessages } from "./timeline/diagnose.ts";
 import { explainRun } from "./timeline/explain.ts";
 import { buildRunTimeline } from "./timeline/from-run.ts";
 import { recheckRun } from "./timeline/involved-members.ts";
-import { nameRunMembers } from "./timeline/names.ts";
 import { mayHideCandidates, type ShownRun } from "./timeline/steps.ts";
 
 const maxLastMessages = 8;
@@ -115,7 +115,7 @@ function listStandbyRows({ setup }: ShownRun): TableRow[] {
   const standby = range(setup.voters + 1, setup.members + 1);
   if (standby.length === 0) return [];
   const verb = standby.length === 1 ? "has" : "have";
-  return [createRemark(`${nameRunMembers(standby)} ${verb} not been added to the cluster yet.`)];
+  return [createRemark(`${labelMembers(standby)} ${verb} not been added to the cluster yet.`)];
 }
 
 function listNoteRows(states: MemberStatesByName): TableRow[] {

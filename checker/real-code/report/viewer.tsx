@@ -1,14 +1,19 @@
-/** Shows the failures of a search in the viewer, one at a time. This runs in the browser. */
+/**
+ * Shows the failures of a search in the viewer, one at a time. This runs in the browser.
+ *
+ * The URL identifies what is shown, so that a reader can share it or use the Back button. For example,
+ * `index.html?failure=2#step=14` is step 14 of the second failure.
+ */
 
 import { isEmptyObject } from "es-toolkit";
 import type { ComponentChild } from "preact";
-import { useMemo, useState } from "preact/hooks";
+import { useLayoutEffect, useMemo, useRef, useState } from "preact/hooks";
 
 import type { InvolvedMember } from "#traces/format/involved-member.ts";
 import { ExecutionView } from "#traces/render/html/execution-viewer.tsx";
 import { KeyHelp } from "#traces/render/html/key-help.tsx";
 import { escapeInvisibleCharacters, type PageHeaderData } from "#traces/render/html/page-data.ts";
-import { CommandBlock, Prose } from "#traces/render/html/page-helpers.tsx";
+import { CommandBlock, Prose, useUrlListener } from "#traces/render/html/page-helpers.tsx";
 import { usePlayback } from "#traces/render/html/playback.ts";
 import { listLastMessages } from "./timeline/diagnose.ts";
 import { explainRun } from "./timeline/explain.ts";
@@ -17,7 +22,7 @@ import type { ShownRun } from "./timeline/steps.ts";
 
 type LabeledTexts = Readonly<Record<string, readonly string[]>>;
 
-/** All that the page of a search embeds. */
+/** The data that is embedded in the page. */
 export interface TestPageData {
   readonly failures: readonly ShownFailure[];
   /** What the search has covered, as texts under their labels. */
@@ -28,9 +33,9 @@ export interface ShownFailure {
   readonly run: ShownRun;
   readonly involvedMembers: readonly InvolvedMember[];
   readonly header: PageHeaderData;
-  /** The command that repeats it, if its run was saved. */
+  /** The command that reproduces the failure, if its run was saved. */
   readonly command: string | undefined;
-  /** The options of the library, and the like, under their labels. */
+  /** The adapter's options and similar settings, each under its label. */
   readonly setup: LabeledTexts;
   readonly errorOutput: readonly string[];
 }
@@ -52,12 +57,25 @@ export function TestViewer({
 }) {
   const { failures, coverage } = data;
   const [position, setPosition] = useState(opensAt);
+  useUrlListener("popstate", () => setPosition(readFailureFromUrl(data)));
+
+  const select = useRef<HTMLSelectElement>(null);
+  const hadFocus = useRef(false);
   function choose(chosen: number): void {
-    history.replaceState(null, "", `?${failureParameter}=${chosen + 1}`);
+    history.pushState(null, "", `?${failureParameter}=${chosen + 1}`);
+    hadFocus.current = true;
     setPosition(chosen);
   }
+  useLayoutEffect(() => {
+    document.title = escapeInvisibleCharacters(failures[position]!.header.title);
+    // Each failure gets a new view, which includes a new chooser.
+    if (hadFocus.current) select.current!.focus();
+    hadFocus.current = false;
+  }, [position]);
+
   const chooser = failures.length > 1 && (
     <select
+      ref={select}
       aria-label="Failure"
       value={position}
       onChange={({ currentTarget }) => choose(currentTarget.selectedIndex)}
@@ -79,8 +97,11 @@ function FailureView({ failure, coverage, chooser }: FailureProps) {
   const { run, involvedMembers, header, command, setup, errorOutput } = failure;
   const timeline = useMemo(() => buildRunTimeline(run), [run]);
   const violations = useMemo(() => [explainRun(run, timeline, involvedMembers)], [run]);
-  const playback = usePlayback(timeline, { opensAt: timeline.steps.length - 1 });
-  const isAtEnd = playback.step === timeline.steps.length - 1;
+  // A stuck cluster ends in many identical steps. The faults before them say more, so we open at the last one.
+  const lastStep = timeline.steps.length - 1;
+  const { causes } = violations[0]!;
+  const opensAt = causes === undefined ? lastStep : (causes.at(-1)?.step?.index ?? 0);
+  const playback = usePlayback(timeline, { opensAt });
   return (
     <ExecutionView
       {...{ timeline, violations, header, playback }}
@@ -88,9 +109,9 @@ function FailureView({ failure, coverage, chooser }: FailureProps) {
       tools={[chooser, <KeyHelp />]}
       menu={<button popovertarget="help">Keys (?)</button>}
       aside={
-        isAtEnd && [
-          <Lines title="In the last election timeout" lines={listLastMessages(run)} />,
-          <Lines title="The adapter's last words" lines={errorOutput} />,
+        [
+          <Lines title="Messages during the last election timeout" lines={listLastMessages(run)} />,
+          <Lines title="The adapter's error output" lines={errorOutput} />,
         ]
       }
       summary={[
@@ -106,7 +127,7 @@ function FailureView({ failure, coverage, chooser }: FailureProps) {
 const Lines = ({ title, lines }: { readonly title: string; readonly lines: readonly string[] }) =>
   lines.length > 0 && (
     <>
-      <h3>{title}</h3>
+      <h2>{title}</h2>
       <div class="log-lines">
         {lines.map((line) => (
           <p>

@@ -146,6 +146,7 @@ export function scriptLeaderless(): SavedRun {
     const request = run.take("tick", 3, {
       term,
       voters,
+      vote: 3,
       candidate: true,
       sends: ["VoteRequest 2"],
     });

@@ -327,16 +327,14 @@ test("a cluster without a leader is diagnosed member by member", () => {
   const table = formatRunTable(scriptLeaderless()).join("\n");
   expect(table.slice(table.indexOf("VIOLATION"), table.indexOf("\n\nFinal")))
     .toMatchInlineSnapshot(`
-    "VIOLATION: it has gone wrong.
-          - n1 has no leader in term 2 and needs 3 votes from n1, n2, n3, n4 and n5
-            (n5 is down).
-          - n2 has no leader in term 102 and needs 3 votes from n1, n2, n3, n4 and
-            n5 (n5 is down).
-          - n3 is a candidate in term 102, lacks n1's entry at index 1 and needs 3
-            votes from n1, n2, n3, n4 and n5 (n5 is down).
-          - n4 has no leader in term 1 and lacks n1's entry at index 1.
-          - n5 is down."
-  `);
+      "VIOLATION: it has gone wrong.
+            - n1 has no leader in term 2.
+            - n2 has no leader in term 102.
+            - n3 is a candidate in term 102, lacks n1's entry at index 1 and needs 3
+              votes from n1, n2, n3, n4 and n5 (n5 is down).
+            - n4 has no leader in term 1 and lacks n1's entry at index 1.
+            - n5 is down."
+    `);
 });
 
 test("a long table leaves out its middle", () => {

@@ -97,6 +97,11 @@ export async function openHtmlInBrowser(
   return { page, errors, requests };
 }
 
+export async function reload(page: Page): Promise<void> {
+  await page.reload();
+  await page.waitForSelector("html[data-ready]");
+}
+
 /** Returns the step number in the page's URL, or NaN if there is none. */
 export async function readSelectedStep(page: Page): Promise<number> {
   const hash = String(await page.evaluate("location.hash"));

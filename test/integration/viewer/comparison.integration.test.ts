@@ -40,6 +40,17 @@ extendedTest("the page shows each row's loops, and each links to a counterexampl
   });
 });
 
+extendedTest("a cell opens a page whose title has the cell's property", async () => {
+  await withPage(await compare(), {}, async ({ page }) => {
+    const links = await page.$$eval("td.fail a", (all) =>
+      all.map((link) => [link.closest("td")!.dataset["title"]!, link.getAttribute("href")!]),
+    );
+    expect(links.map(([property]) => property)).toContain("EventuallyCommitted");
+    for (const [property, name] of links)
+      expect(/<title>.*?<\/title>/.exec(read(name!))![0]).toContain(property);
+  });
+});
+
 extendedTest.for([
   [1366, "light"],
   [1366, "dark"],

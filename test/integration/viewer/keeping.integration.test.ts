@@ -21,6 +21,7 @@ import {
   pressButton,
   pressKeys,
   readShownStep,
+  reload,
   waitForText,
 } from "./browser.ts";
 
@@ -33,11 +34,6 @@ const renderPlayground = memoize(() => {
 
 const readRows = (page: Page) => page.locator(".rows li").allTextContents();
 const readUrl = (page: Page) => page.evaluate(() => location.href);
-
-async function reload(page: Page): Promise<void> {
-  await page.reload();
-  await page.waitForSelector("html[data-ready]");
-}
 
 afterAll(closeBrowser);
 
@@ -84,6 +80,44 @@ describe("an execution is kept", () => {
       await page.getByLabel("Lesson").selectOption("2");
       await pressKeys(page, "n 3c");
       await takeAwayAndRestore("Next");
+    });
+  });
+
+  test.for(["Start over", "Lesson 1", "Undo"])(
+    "Back restores the run that %s took away, also after a reload",
+    async (button) => {
+      await withPage(await renderPlayground(), {}, async ({ page }) => {
+        const readAll = async () => [await readRows(page), await readUrl(page), await readShownStep(page)];
+        await pressKeys(page, "1c 2t d");
+        const before = await readAll();
+        await pressButton(page, button);
+        const after = await readAll();
+        expect(after[0]).not.toStrictEqual(before[0]);
+
+        await reload(page);
+        await page.goBack();
+        await waitForText(page, ".row", /is elected/);
+        expect(await readAll()).toStrictEqual(before);
+        await page.goForward();
+        await page.locator(".row", { hasText: "is elected" }).waitFor({ state: "detached" });
+        expect(await readRows(page)).toStrictEqual(after[0]);
+      });
+    },
+  );
+
+  test("Redo restores each Undo, also on a page that a link has opened", async () => {
+    await withPage(await renderPlayground(), {}, async ({ page }) => {
+      await pressKeys(page, "1c 2t d");
+      await reload(page);
+      const before = [await readRows(page), await readUrl(page)];
+      await pressKeys(page, "uuu");
+      expect(await readRows(page)).toStrictEqual([]);
+      await pressKeys(page, "UU");
+      await pressButton(page, "Redo");
+      expect([await readRows(page), await readUrl(page)]).toStrictEqual(before);
+
+      await pressKeys(page, "u 3c U");
+      await waitForText(page, "[role=status]", /nothing to redo/);
     });
   });
 
@@ -161,6 +195,29 @@ describe("an execution is kept", () => {
       await pressButton(page, "Copy link");
       await waitForText(page, "[role=status]", /is copied/);
       expect(await page.evaluate("window.copied")).toMatch(/\.deliver#step=\d+$/);
+    });
+  });
+});
+
+describe("a counterexample", () => {
+  test("starts over at its beginning, and says at its end that the cycle repeats", async () => {
+    await withPage(await renderLivelock(), {}, async ({ page }) => {
+      await page.keyboard.press("End");
+      const { firstStep, lastStep } = livelock.claim.cycle!;
+      expect(await page.innerText("[aria-current]")).toContain(`steps ${firstStep} to ${lastStep} repeat forever`);
+      await pressButton(page, "Start over");
+      expect(await readShownStep(page)).toBe(0);
+    });
+  });
+
+  test.for([0, 30])("returns to its release if PreVote is turned on and off after step %i", async (step) => {
+    await withPage(await renderLivelock(), {}, async ({ page }) => {
+      await branchAfter(page, step);
+      await pressButton(page, "Turn PreVote on");
+      await waitForText(page, "[role=status]", /cannot enable PreVote.* etcd 3\.4/);
+      await pressButton(page, "Turn PreVote off");
+      await reload(page);
+      expect(await page.getByLabel("Variant").inputValue()).toBe(livelock.variant);
     });
   });
 });

@@ -282,7 +282,7 @@ describe("a teacher's lessons", () => {
         await chooseStart(page, "5. The incident");
         await pressKeys(page, "nn");
         await waitForText(page, ".row", /ignore it \(lease\)/);
-        await assertInView(page, ".row:has-text('of term 154 deposes sn-2') .description");
+        await assertInView(page, ".row:has-text('of term 154, steps down') .description");
         await pressKeys(page, "n");
         expect(await page.locator(".reset").count()).toBe(2);
         const conclusion = await conclude(page);
@@ -558,7 +558,7 @@ describe("the playground", () => {
     });
   });
 
-  test("on a phone, five lanes have half of the width, and nothing covers them", async () => {
+  test("on a phone, five lanes and the text each have room", async () => {
     await withPage(await writePage("raft-basic --members 5"), { width: 390 }, async ({ page }) => {
       await pressKeys(page, "1c 2t d");
       const locate = (selector: string) =>
@@ -568,7 +568,7 @@ describe("the playground", () => {
       const [heads, badges] = [await locate(".head"), await locate(".head .term-chip")];
       expect(heads.at(-1)!.right - heads[0]!.left).toBeGreaterThan(390 / 2);
       expect(badges.slice(1).every(({ left }, i) => left > badges[i]!.right)).toBe(true);
-      expect(await page.locator(".label.message").count()).toBe(0);
+      expect((await page.locator(".row > a").first().boundingBox())!.width).toBeGreaterThan(300);
     });
   });
 

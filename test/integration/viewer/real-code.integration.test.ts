@@ -3,11 +3,11 @@
 import { afterAll, expect, test } from "vitest";
 
 import type { SavedRun } from "#checker/real-code/failures/saved-run.ts";
-import { renderTestPage } from "#checker/real-code/report/page.tsx";
-import { elect, ScriptedRun, scriptFullWindow } from "#test/checker/real-code/scripted-run.ts";
+import { renderRunPage, renderTestPage } from "#checker/real-code/report/page.tsx";
+import { elect, ScriptedRun, scriptFullWindow, scriptLeaderless } from "#test/checker/real-code/scripted-run.ts";
 import { searchToy } from "#test/checker/real-code/toy.ts";
 import { assertAccessible, assertInView, withPage } from "./assertions.ts";
-import { closeBrowser, pressKeys, waitForText } from "./browser.ts";
+import { closeBrowser, pressKeys, readSelectedStep, waitForText } from "./browser.ts";
 
 afterAll(closeBrowser);
 
@@ -23,11 +23,18 @@ async function renderPage(...runs: SavedRun[]): Promise<string> {
 test.for([
   [1280, 800],
   [390, 720],
-] as const)("a stuck cluster opens at what is missing, at %i × %i", async ([width, height]) => {
+] as const)("a stuck cluster opens with its diagnosis, at %i × %i", async ([width, height]) => {
   await withPage(await renderPage(scriptFullWindow()), { width, height }, async ({ page }) => {
-    expect(await page.innerText("[aria-current]")).toContain("member 2 still lacks entry 9");
+    const diagnosis = page.locator(".involved-members");
+    expect(await diagnosis.innerText()).toMatch(
+      /n2 still lacks the leader's entry at index 9[^]*Faults that led there[^]*n2's 8 Stored messages to n1 are lost/,
+    );
+    expect((await diagnosis.boundingBox())!.y).toBeLessThan(height / 2);
+    expect(await page.innerText("[aria-current]")).toContain("Stored messages to n1 are lost");
     await assertInView(page, "[aria-current] .description");
-    expect(await page.innerText(".logs tr:has-text('member 2') .conflict")).toContain("none");
+
+    await page.keyboard.press("End");
+    expect(await page.innerText(".logs tr:has-text('n2') .conflict")).toContain("none");
     expect(await page.innerText("[aria-current] .step-number")).toBe("end");
     expect(await page.locator(".drawing [data-icon=violated]").count()).toBe(3);
     await waitForText(page, ".legend", /messages that repeat/);
@@ -38,7 +45,7 @@ test.for([
 
     await page.keyboard.press("Home");
     await pressKeys(page, "jj");
-    await waitForText(page, "[aria-current]", /Event 3.*its 8 Stored to 1 are lost/);
+    await waitForText(page, "[aria-current]", /Event 3.*8 Stored messages to n1 are lost/);
     await waitForText(page, ".legend", /lost/);
     await assertAccessible(page);
   });
@@ -59,7 +66,7 @@ test.for([
       page.$$eval(selector, (all) =>
         all.map((each) => each.getBoundingClientRect().toJSON() as DOMRect),
       );
-    expect(await page.innerText(".involved-members")).toMatch(/Step 1\s+member 2 commits entry 1/);
+    expect(await page.innerText(".involved-members")).toMatch(/Step 1\s+n2 commits entry 1/);
     expect(await page.locator(".logs .conflict").count()).toBe(2);
     expect((await measure(".state th:last-child"))[0]!.right).toBeLessThan(width);
     expect((await measure(".head.leading > b"))[0]!.width).toBeGreaterThan(16);
@@ -93,7 +100,95 @@ test("a page has each failure, a link keeps the choice, and an adapter's text st
     await page.waitForSelector("html[data-ready]");
     expect(await page.innerText("h1")).toContain("StateMachineSafety");
     expect(await page.innerText(".rows")).toContain(markup);
-    expect(await page.innerText(".state")).toContain(markup);
+    expect(await page.innerText(".adapter-note")).toContain(markup);
     expect(await page.locator("img").count()).toBe(0);
+  });
+});
+
+/** n1 acknowledges v4, and three steps later n2 applies another value in its place. */
+function scriptLostWrite(): SavedRun {
+  const run = new ScriptedRun();
+  run.take("propose", 1, { applied: [4], acked: [4] }, 4);
+  elect(run);
+  run.take("propose", 2, { applied: [6] }, 6);
+  return run.finish();
+}
+
+test("the explanation and the focus stay while its links are followed, and Back returns", async () => {
+  await withPage(await renderRunPage(scriptLostWrite()), {}, async ({ page }) => {
+    expect(await page.innerText(".row:has(.cited)")).toContain("acknowledges v4");
+    await page.getByRole("link", { name: "Step 1", exact: true }).press("Enter");
+    await waitForText(page, "[aria-current]", /acknowledges v4/);
+    expect(await page.innerText(".involved-members :focus")).toBe("Step 1");
+
+    await page.goBack();
+    await waitForText(page, "[aria-current]", /applies v6/);
+  });
+});
+
+test("the chooser keeps the focus, and the title, the address and the view name one failure", async () => {
+  const runs = [scriptLostWrite(), scriptFullWindow(), { ...scriptLostWrite(), property: "NoPanic" as const }];
+  await withPage(await renderPage(...runs), {}, async ({ page }) => {
+    async function assertShown(property: string, query: string): Promise<void> {
+      await waitForText(page, "h1", new RegExp(property));
+      expect(await page.title()).toContain(property);
+      expect(new URL(page.url()).search).toBe(query);
+    }
+    await page.getByLabel("Failure").focus();
+    await page.keyboard.press("ArrowDown");
+    await assertShown("EventuallyRecovers", "?failure=2");
+    await page.keyboard.press("ArrowDown");
+    await assertShown("NoPanic", "?failure=3");
+
+    await page.goBack();
+    await assertShown("EventuallyRecovers", "?failure=2");
+    await page.goBack();
+    await assertShown("StateMachineSafety", "");
+  });
+});
+
+test("arrow keys scroll the focused panel, and do not change the step", async () => {
+  await withPage(await renderRunPage(scriptLeaderless()), { height: 600 }, async ({ page }) => {
+    const row = await page.innerText("[aria-current]");
+    await page.locator(".panel").press("ArrowDown");
+    await page.waitForFunction(() => document.querySelector(".panel")!.scrollTop > 0);
+    expect(await page.innerText("[aria-current]")).toBe(row);
+    expect(await page.innerText(".panel")).not.toMatch(/Other fields|\{"/);
+  });
+});
+
+test("a cluster without a leader opens at its faults, and says who lacks what", async () => {
+  await withPage(await renderRunPage(scriptLeaderless()), {}, async ({ page }) => {
+    expect(await page.innerText(".involved-members")).toMatch(
+      /n3 is a candidate in term 102, lacks n1's entry at index 1[^]*n5 is down[^]*n1 restarts/,
+    );
+    expect(await page.innerText("[aria-current]")).toContain("n1 restarts");
+    expect(await page.locator(".drawing .arrow").count()).toBeLessThan(20);
+  });
+});
+
+test.for([
+  [360, 740],
+  [740, 360],
+] as const)("five members are readable on a phone of %i × %i", async ([width, height]) => {
+  await withPage(await renderRunPage(scriptLeaderless()), { width, height }, async ({ page }) => {
+    const measure = async (selector: string) => (await page.locator(selector).first().boundingBox())!;
+    expect((await measure(".row > a")).width).toBeGreaterThan(200);
+    expect((await measure(".timeline")).height - (await measure(".lane-heads")).height).toBeGreaterThan(240);
+    expect((await measure(".adapter-note")).height, "the note fits into two lines").toBeLessThan(45);
+    expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(width);
+
+    await page.keyboard.press("End");
+    await waitForText(page, ".legend", /VR: VoteRequest or VoteReply/);
+  });
+});
+
+// The fake clock applies to every later page of the browser, so this test comes last.
+test("a repetition is played as one frame", async () => {
+  await withPage(await renderRunPage(scriptLeaderless()), { hasMotion: true }, async ({ page }) => {
+    await pressKeys(page, "P");
+    for (let frame = 0; frame < 10; frame += 1) await page.clock.runFor(700);
+    expect(await page.innerText(".play")).toBe("Play");
+    expect(await readSelectedStep(page)).toBeGreaterThan(300);
   });
 });

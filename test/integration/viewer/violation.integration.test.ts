@@ -62,7 +62,7 @@ extendedTest("an entry that was committed and then forgotten has a row of its ow
   await withFirstScreen(trace, async (page) => {
     expect(await readVisible(page, "tr:has(.conflict) th")).toStrictEqual(["a", "b, earlier"]);
     await page.keyboard.press("Home");
-    expect(await page.locator(".conflict, .involved-members").count()).toBe(0);
+    expect(await page.locator(".involved-members").count()).toBe(1);
   });
 });
 

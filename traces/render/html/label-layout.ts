@@ -1,6 +1,8 @@
 /** Places the text labels of the sequence diagram without overlap. All lengths are in pixels. */
 
-import { compact } from "es-toolkit";
+import { compact, words } from "es-toolkit";
+
+import { escapeInvisibleCharacters } from "./page-data.ts";
 
 interface Point {
   readonly x: number;
@@ -31,6 +33,12 @@ const characterWidth = 6.2;
 const lineHeight = 14;
 
 export const measureLabel = (text: string): number => text.length * characterWidth + 3;
+
+/** Returns the initials of a label of several words, such as "AER" for "AppendEntriesReply". */
+export function abbreviateLabel(label: string): string | undefined {
+  const initials = words(label).map(([initial]) => initial!.toUpperCase());
+  return initials.length > 1 ? escapeInvisibleCharacters(initials.join("")) : undefined;
+}
 
 /**
  * Places each label at its first candidate position that is within the diagram's width and overlaps

@@ -10,7 +10,7 @@ import { clamp } from "es-toolkit";
 import { useLayoutEffect, useRef, useState } from "preact/hooks";
 
 import type { ExecutionTimeline, TimelineStep } from "#traces/render/timeline.ts";
-import { formatStepUrlHash, readStepFromUrl } from "./page-helpers.tsx";
+import { formatStepUrlHash, readStepFromUrl, useUrlListener } from "./page-helpers.tsx";
 
 /** How far to play: to the timeline's end, or on into new steps. */
 export type Goal = "end" | "onward";
@@ -94,7 +94,7 @@ export function usePlayback(
     return () => clearTimeout(timer);
   }
 
-  useStepFromUrl(select);
+  useStepFromUrl(select, opensAt);
   useLayoutEffect(() => {
     // Browsers limit how often a page may change its URL, so this waits for a pause.
     const hasMoved = head !== opening;
@@ -106,23 +106,25 @@ export function usePlayback(
   return { ...head, speed, setSpeed, select, play, pause, jump: setHead };
 }
 
-/** Selects the step that the URL names, when the page opens and whenever the reader follows a link. */
-function useStepFromUrl(select: (step: number) => void): void {
-  function followUrl(): void {
+/**
+ * Selects the step that the URL names, when the page opens and whenever the URL changes. The Back button
+ * can lead to a URL without a step, which stands for the step at which the page opens.
+ */
+function useStepFromUrl(select: (step: number) => void, opensAt: number): void {
+  useLayoutEffect(() => {
     const step = readStepFromUrl();
     if (step !== null) select(step);
-  }
-  useLayoutEffect(followUrl, []);
-  useLayoutEffect(() => {
-    addEventListener("hashchange", followUrl);
-    return () => removeEventListener("hashchange", followUrl);
-  });
+  }, []);
+  useUrlListener("hashchange", () => select(readStepFromUrl() ?? opensAt));
 }
 
 /** Returns the next step worth showing: an event, the end of a tick, or the last. */
 function findNextFrame({ steps }: ExecutionTimeline, current: number): number {
   const endsTick = ({ index, tick }: TimelineStep) => (steps[index + 1]?.tick ?? Infinity) > tick;
-  return steps.findIndex((step) => step.index > current && (step.holdsPlayback || endsTick(step)));
+  // A row such as "Event 3 repeats 99 more times" is a single frame, however many steps it has.
+  const isFrame = (step: TimelineStep) =>
+    step.isRepetition ? !steps[step.index + 1]?.isRepetition : step.holdsPlayback || endsTick(step);
+  return steps.findIndex((step) => step.index > current && isFrame(step));
 }
 
 /** How long a step stays on the screen: long enough to follow an event, or to see a timer move. */

@@ -9,17 +9,21 @@ import {
   type DatedInvolvedMember,
   type ExplainedViolation,
   type MemberStatesByName,
+  type StepStatement,
 } from "#traces/render/timeline.ts";
-import { formatVoters, labelMember } from "#traces/render/values.ts";
+import { formatVoters, labelNumericName } from "#traces/render/values.ts";
 import { EventIcon } from "./icons.tsx";
 import { Prose, formatStepUrlHash } from "./page-helpers.tsx";
 
-/** Lists the members involved in a violation, each with its step. A leader comes with its votes. */
-export function ViolationPanel({ property, involvedMembers, conclusion }: ExplainedViolation) {
+/** Lists the facts that make up a violation, each with a link to its step. A leader comes with its votes. */
+export function ViolationPanel(violation: ExplainedViolation) {
+  const { property, involvedMembers, conclusion, causes } = violation;
+  // The header already has the conclusion, and a diagnosis needs the room.
+  const isDiagnosis = causes !== undefined && involvedMembers.length > 0;
   const [first = [], second = []] = involvedMembers.map(({ election }) => election?.voters);
   const shared = intersection(first, second);
   return (
-    <section class="involved-members" aria-label={`Violation of ${property}`}>
+    <section class="involved-members" tabIndex={0} aria-label={`Violation of ${property}`}>
       <b>
         <EventIcon kind="violated" /> {property}
       </b>
@@ -28,23 +32,46 @@ export function ViolationPanel({ property, involvedMembers, conclusion }: Explai
           <>
             <StepLink step={involved.step} />
             <dd>
-              <Prose text={`${labelMember(involved.member)} ${involved.text}.`} />
+              <Prose text={`${labelNumericName(involved.member)} ${involved.text}.`} />
               <Votes {...involved} shared={shared} />
             </dd>
           </>
         ))}
-        {conclusion && [
-          <StepLink step={conclusion.step} />,
-          <dd>
-            <Prose text={conclusion.text} />
-          </dd>,
-        ]}
+        {conclusion && !isDiagnosis && <Statement {...conclusion} />}
       </dl>
+      {causes && <Causes causes={causes} />}
     </section>
   );
 }
 
-const StepLink = ({ step }: Pick<DatedInvolvedMember, "step">) => (
+/** A run that could not be shrunk has hundreds of faults. */
+const maxCauses = 12;
+
+function Causes({ causes }: { readonly causes: readonly StepStatement[] }) {
+  if (causes.length === 0) return <p>No fault came before this.</p>;
+  const count = causes.length > maxCauses ? ` (the last ${maxCauses} of ${causes.length})` : "";
+  return (
+    <>
+      <b>{`Faults that led there${count}`}</b>
+      <dl class="definitions causes">
+        {causes.slice(-maxCauses).map((cause) => (
+          <Statement {...cause} />
+        ))}
+      </dl>
+    </>
+  );
+}
+
+const Statement = ({ step, text }: StepStatement) => (
+  <>
+    <StepLink step={step} />
+    <dd>
+      <Prose text={text} />
+    </dd>
+  </>
+);
+
+const StepLink = ({ step }: Pick<StepStatement, "step">) => (
   <dt>
     {step ? <a href={formatStepUrlHash(step.index)}>{upperFirst(nameStep(step))}</a> : "Earlier"}
   </dt>

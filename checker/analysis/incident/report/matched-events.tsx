@@ -28,10 +28,11 @@ interface MatchedEventsProps {
 export function MatchedEvents({ trace, files, hasLinks }: MatchedEventsProps) {
   const timeline = getTraceTimeline(trace);
   const events = listEvents(trace, timeline);
+  const subject = trace.claim.kind === "counterexample" ? "The counterexample's" : "The model's";
   return (
     <details open={events.length <= maxUnfoldedEvents}>
       <summary>
-        <h2>{`The model's ${formatCountWithNoun(events.length, "event")}, and the log lines that they match`}</h2>
+        <h2>{`${subject} ${formatCountWithNoun(events.length, "event")}, and the log lines that they match`}</h2>
       </summary>
       <table class="matched">
         <TableHead titles={["No.", "Time", "Event", "What each member logged"]} />

@@ -184,11 +184,19 @@ async function renderPages(
     const openingStep = rows.map(findComparison).find((each) => each?.trace === trace)?.comparison!
       .firstStep;
     const links = name === "index.html" ? [] : [{ text: "← Results", href: "index.html" }];
-    texts.set(name, await renderTrace(trace, { jsonPath, openingStep, links }));
+    // Several cells of the results can link to one trace, and a reader expects the property of that cell.
+    const alsoViolated = name === "index.html" ? [] : listViolatedProperties(rows, trace);
+    texts.set(name, await renderTrace(trace, { jsonPath, openingStep, links, alsoViolated }));
   }
   if (!texts.has("index.html")) texts.set("index.html", await renderResults(rows, pages));
   return texts;
 }
+
+const listViolatedProperties = (rows: readonly Row[], trace: Trace): string[] =>
+  rows
+    .flatMap(({ results }) => results)
+    .filter((result) => result.trace === trace && isViolation(result))
+    .map(({ property }) => property);
 
 async function renderResults(rows: readonly Row[], pages: FileNames["pages"]): Promise<string> {
   const { renderResultPage } = await import("./page.tsx");

@@ -13,11 +13,11 @@ import { compact, maxBy, range, uniqBy } from "es-toolkit";
 
 import type { SavedRecovery, SavedState } from "#checker/real-code/failures/saved-run.ts";
 import { findGaps, type LogGap } from "#checker/real-code/run/gaps.ts";
+import { labelMember, labelMembers } from "#checker/real-code/run/labels.ts";
 import { isRestartOp, opsAboutMembers } from "#checker/real-code/run/schedule.ts";
 import type { GroupedTimeline, StepStatement } from "#traces/render/timeline.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
 import { formatCountWithNoun, formatList } from "#traces/util/format.ts";
-import { nameRunMember, nameRunMembers } from "./names.ts";
 import type { AnnotatedStep, ShownRun } from "./steps.ts";
 
 /** A fact about one member's final state. */
@@ -81,10 +81,10 @@ function describeLeaderlessCluster(recovery: SavedRecovery): FinalStateFact[] {
     const missing = findMissingEntry(state, running);
     const phrases = compact([
       role,
-      missing && `lacks ${nameRunMember(missing.holder)}'s entry at index ${missing.index}`,
+      missing && `lacks ${labelMember(missing.holder)}'s entry at index ${missing.index}`,
       describeVoteRequirement(member, state, running),
     ]);
-    return { member, text: formatList(phrases), indexes: missing ? [missing.index] : [] };
+    return { member, text: formatList(phrases), ...(missing && { indexes: [missing.index] }) };
   });
 }
 
@@ -105,25 +105,28 @@ function findMissingEntry({ first = 1, log }: SavedState, running: Map<number, S
   return index === undefined ? undefined : { holder, index };
 }
 
-/** Returns a phrase such as "needs 2 votes from n1, n2 and n3 (n3 is down)". */
+/** Returns a phrase such as "needs 2 votes from n1, n2 and n3 (n3 is down)", if that may explain something. */
 function describeVoteRequirement(
   member: number,
-  { voters, outgoing = [] }: SavedState,
+  { voters, outgoing = [], candidate }: SavedState,
   running: Map<number, SavedState>,
 ): string | undefined {
   if (voters === undefined) return undefined;
   if (![...voters, ...outgoing].includes(member)) return "is not a voter in its own configuration";
 
-  const quorums = [voters, outgoing]
-    .filter((group) => group.length > 0)
-    .map((group) => {
-      const votes = formatCountWithNoun(Math.floor(group.length / 2) + 1, "vote");
-      const down = group.filter((id) => !running.has(id));
-      const requirement = `${votes} from ${nameRunMembers(group)}`;
-      if (down.length === 0) return requirement;
-      return `${requirement} (${nameRunMembers(down)} ${down.length === 1 ? "is" : "are"} down)`;
-    });
-  return `needs ${quorums.join(" as well as ")}`;
+  const groups = [voters, outgoing].filter((group) => group.length > 0);
+  const countMajority = (group: readonly number[]) => Math.floor(group.length / 2) + 1;
+  const listDown = (group: readonly number[]) => group.filter((id) => !running.has(id));
+  const hasQuorum = groups.every((group) => group.length - listDown(group).length >= countMajority(group));
+  if (hasQuorum && !candidate) return undefined;
+
+  const requirements = groups.map((group) => {
+    const votes = `${formatCountWithNoun(countMajority(group), "vote")} from ${labelMembers(group)}`;
+    const down = listDown(group);
+    if (down.length === 0) return votes;
+    return `${votes} (${labelMembers(down)} ${down.length === 1 ? "is" : "are"} down)`;
+  });
+  return `needs ${requirements.join(" as well as ")}`;
 }
 
 /** Lists the events before the liveness check that inject a fault, lose a message or change the membership. */
@@ -150,7 +153,7 @@ export function listLastMessages({ property, recovery }: ShownRun): string[] {
 
   return recovery.lastMessages.map(({ from, to, type, note, count }) => {
     const messages = formatCountWithNoun(count, `${toPlainLine(type)} message`);
-    const text = `${nameRunMember(from)} sends ${messages} to ${nameRunMember(to)}`;
+    const text = `${labelMember(from)} sends ${messages} to ${labelMember(to)}`;
     return note === undefined ? `${text}.` : `${text} (${note}).`;
   });
 }

@@ -9,10 +9,10 @@
 import { compact, maxBy, range, uniq } from "es-toolkit";
 
 import type { SavedState } from "#checker/real-code/failures/saved-run.ts";
+import { labelMember, labelMembers } from "#checker/real-code/run/labels.ts";
 import { isRestartOp } from "#checker/real-code/run/schedule.ts";
-import { formatWrittenValues } from "#traces/render/values.ts";
+import { formatNumberRuns, formatWrittenValues } from "#traces/render/values.ts";
 import { formatCountWithNoun } from "#traces/util/format.ts";
-import { nameIndexes, nameRunMember, nameRunMembers } from "./names.ts";
 import { listOwnOutcomes, stateAfter, stateBefore, type AnnotatedStep } from "./steps.ts";
 
 /** Returns a verb phrase for each effect of one step, or of consecutive steps of one member. */
@@ -51,7 +51,7 @@ function listElectionEffects(member: number, before: SavedState, after: SavedSta
   return compact([
     before.leader && !after.leader && "steps down",
     after.candidate && isNewTerm && `becomes a candidate in term ${term}`,
-    castsVote && `votes for ${nameRunMember(vote)}`,
+    castsVote && `votes for ${labelMember(vote)}`,
   ]);
 }
 
@@ -73,7 +73,7 @@ function describeVoters({ voters, outgoing = [] }: SavedState): string | null {
   if (voters === undefined) return null;
   if (outgoing.length > 0) return "a joint configuration";
   if (voters.length === 0) return "a configuration without voters";
-  return `the ${voters.length === 1 ? "single voter" : "voters"} ${nameRunMembers(voters)}`;
+  return `the ${voters.length === 1 ? "single voter" : "voters"} ${labelMembers(voters)}`;
 }
 
 const firstIndex = ({ first = 1 }: SavedState): number => first;
@@ -98,6 +98,12 @@ function listLogEffects(step: AnnotatedStep, before: SavedState, after: SavedSta
     appended.length > 0 && `appends ${nameIndexes(appended)}`,
     compacts && "compacts its log",
   ]);
+}
+
+/** Returns a text such as "index 3" or "indexes 3 to 7". */
+function nameIndexes(indexes: readonly number[]): string {
+  if (indexes.length === 1) return `index ${indexes[0]}`;
+  return `indexes ${indexes.length === 2 ? indexes.join(" and ") : formatNumberRuns(indexes)}`;
 }
 
 /**

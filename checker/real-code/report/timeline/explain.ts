@@ -8,8 +8,10 @@
  *     Step 15   n1 serves a read with the result [], which lacks v1.
  */
 
-import { maxBy } from "es-toolkit";
+import { isEqual, maxBy } from "es-toolkit";
 
+import { labelMember, labelValue } from "#checker/real-code/run/labels.ts";
+import type { PartialMemberState } from "#traces/format/election-events.ts";
 import type { InvolvedMember } from "#traces/format/involved-member.ts";
 import type {
   DatedInvolvedMember,
@@ -17,12 +19,10 @@ import type {
   GroupedTimeline,
   TimelineStep,
 } from "#traces/render/timeline.ts";
-import { formatWrittenValues } from "#traces/render/values.ts";
 import { explainViolation } from "#traces/render/violation.ts";
 import { endSentence, truncate } from "#traces/util/format.ts";
 import { diagnoseFinalState, listFaultEvents } from "./diagnose.ts";
 import { formatReadResult } from "./effects.ts";
-import { nameRunMember } from "./names.ts";
 import {
   annotateSteps,
   listOwnOutcomes,
@@ -74,8 +74,11 @@ function placeFact(
   id: number,
   step: TimelineStep,
 ): DatedInvolvedMember {
-  const member = nameRunMember(id);
-  return { ...fact, member, step, state: step.after.get(member)! };
+  const member = labelMember(id);
+  const state = step.after.get(member)!;
+  // While the member has the same log, the page marks the entry there, and needs no extra row for it.
+  const isShownBy = ({ log, commit }: PartialMemberState) => isEqual(log, state.log) && commit === state.commit;
+  return { ...fact, member, step, state, isShownBy };
 }
 
 /** Something that the member of a step does, as a verb phrase. */
@@ -130,7 +133,7 @@ function explainStaleRead(steps: readonly AnnotatedStep[]): StepFact[] {
     ];
     if (seen === undefined) continue;
 
-    const missing = formatWrittenValues([seen.value]);
+    const missing = labelValue(seen.value);
     const text = `serves a read with the result ${formatReadResult(last, length)}, which lacks ${missing}`;
     const startFacts = start === last ? [] : [{ step: start, text: "receives a client's read" }];
     return [seen, ...startFacts, { step: last, text }];
@@ -147,7 +150,7 @@ function findFirstValue(
   for (const step of steps) {
     const value = select(step);
     if (value !== undefined)
-      return [{ step, value, text: `${verb} ${formatWrittenValues([value])}` }];
+      return [{ step, value, text: `${verb} ${labelValue(value)}` }];
   }
   return [];
 }

@@ -9,6 +9,7 @@
 import { compact, range, uniq } from "es-toolkit";
 
 import type { SavedRecovery } from "#checker/real-code/failures/saved-run.ts";
+import { labelMember, labelMembers } from "#checker/real-code/run/labels.ts";
 import { isRestartOp } from "#checker/real-code/run/schedule.ts";
 import type {
   GroupedTimeline,
@@ -21,7 +22,6 @@ import { formatWithThousandsSeparators } from "#traces/util/format.ts";
 import { findFinalGaps } from "./diagnose.ts";
 import { isElected } from "./effects.ts";
 import { groupSteps, isRoutine, type RunRange } from "./events.ts";
-import { nameRunMember, nameRunMembers } from "./names.ts";
 import { describeStep } from "./sentences.ts";
 import { toTimelineStates } from "./states.ts";
 import {
@@ -70,7 +70,7 @@ export function buildRunTimeline(run: ShownRun): GroupedTimeline {
     });
 
   return {
-    members: range(1, setup.members + 1).map((id) => ({ name: nameRunMember(id), id: String(id) })),
+    members: range(1, setup.members + 1).map((id) => ({ name: labelMember(id), id: String(id) })),
     initial,
     steps,
     ranges,
@@ -118,7 +118,7 @@ function markEndOfFaults(step: number, { down, start: downStep }: Downtime) {
   const stop = { step, text: "Faults stop here, and the liveness check begins." };
   if (down.length === 0) return [stop];
 
-  const names = nameRunMembers(down);
+  const names = labelMembers(down);
   const [go, stay] = down.length === 1 ? ["goes", "stays"] : ["go", "stay"];
   if (downStep === step) return [{ step, text: `Faults stop here, but ${names} ${stay} down.` }];
   return [stop, { step: downStep, text: `${names} ${go} down for the rest of the run.` }];
@@ -148,7 +148,7 @@ function convertSteps(
       const isNotable = !isRoutine(step);
       steps.push({
         index,
-        member: nameRunMember(member),
+        member: labelMember(member),
         tick: Math.max(0, ...clocks.values()),
         timeMs: null,
         events: listEvents(step, annotated),
@@ -157,8 +157,9 @@ function convertSteps(
         before: steps.at(-1)?.after ?? initial,
         after: toTimelineStates(step.after, index >= downtime.start ? downtime.down : []),
         isNotable,
-        holdsPlayback: isNotable && !isRepetition,
-        isMinor: isRepetition || (!isNotable && op === "tick"),
+        holdsPlayback: isNotable,
+        isMinor: !isNotable && op === "tick",
+        isRepetition,
       });
     }
   }
@@ -168,11 +169,11 @@ function convertSteps(
 /** Lists the events that have an icon. */
 function listEvents(step: AnnotatedStep, all: readonly AnnotatedStep[]): TimelineEvent[] {
   const [before, after] = [stateBefore(step), stateAfter(step)];
-  const [member, term] = [nameRunMember(step.member), after.term ?? 0];
+  const [member, term] = [labelMember(step.member), after.term ?? 0];
   if (isRestartOp(step.op)) return [{ kind: "restarted", member, advance: 0 }];
   return compact<TimelineEvent | false | undefined>([
     step.op === "stall" && { kind: "stallDisk", member },
-    step.op === "disconnect" && { kind: "cut", member, to: nameRunMember(step.arg) },
+    step.op === "disconnect" && { kind: "cut", member, to: labelMember(step.arg) },
     isElected(before, after) && { kind: "elected", member, term, voters: listVoters(step, all) },
     before.leader &&
       !after.leader && { kind: "deposed", member, term: before.term ?? 0, newTerm: term, by: null },
@@ -188,7 +189,7 @@ function listVoters(election: AnnotatedStep, all: readonly AnnotatedStep[]): str
     if (delivered?.to !== election.member || delivered.from === delivered.to) return [];
     const sender = delivered.states.get(delivered.from)!;
     return sender.term === term && sender.vote === election.member
-      ? nameRunMember(delivered.from)
+      ? labelMember(delivered.from)
       : [];
   });
   return uniq(voters);
@@ -203,8 +204,8 @@ function listArrows(
   const isIdle = (index: number): boolean => index >= 0 && isRoutine(steps[index]!);
   const isPeriodic = [sendStep, ...deliveries].every(isIdle);
   const arrow = {
-    from: nameRunMember(message.from),
-    to: nameRunMember(message.to),
+    from: labelMember(message.from),
+    to: labelMember(message.to),
     type,
     label: type.replace(/^Msg(?=[A-Z])/, ""),
     details: compact([note]),
@@ -234,7 +235,7 @@ function createFinalStep(
 
   // The diagram marks the leader and its lagging followers, or all members if nobody lags.
   const marked = uniq(findFinalGaps(recovery).flatMap(({ leader, member }) => [leader, member]));
-  const endingOf = marked.length > 0 ? marked.map(nameRunMember).sort() : [...after.keys()];
+  const endingOf = marked.length > 0 ? marked.map(labelMember).sort() : [...after.keys()];
   return {
     index: steps.length,
     member: endingOf[0]!,

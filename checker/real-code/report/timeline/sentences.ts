@@ -8,11 +8,11 @@
 
 import { compact, countBy, sumBy, uniq, without } from "es-toolkit";
 
+import { labelMember, labelMembers } from "#checker/real-code/run/labels.ts";
 import { formatWrittenValues } from "#traces/render/values.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
 import { formatCountWithNoun, formatList, truncate } from "#traces/util/format.ts";
 import { isElected, listEffects } from "./effects.ts";
-import { nameRunMember, nameRunMembers } from "./names.ts";
 import {
   isTimerStep,
   messageKindKey,
@@ -64,11 +64,11 @@ export function describeElection(steps: Steps): string {
   const replies = steps.filter(({ member }) => member === victory.member);
   const voters = uniq(replies.flatMap(({ message }) => message?.from ?? []));
 
-  let votes = `the votes of ${nameRunMembers(voters)}`;
-  if (voters.length === 1) votes = `${nameRunMembers(voters)}'s vote`;
+  let votes = `the votes of ${labelMembers(voters)}`;
+  if (voters.length === 1) votes = `${labelMembers(voters)}'s vote`;
   if (voters.length === 0) votes = "its own vote";
 
-  const election = `${nameRunMember(victory.member)} starts an election and wins it with ${votes}.`;
+  const election = `${labelMember(victory.member)} starts an election and wins it with ${votes}.`;
   return [election, ...describeUndelivered(steps)].join(" ");
 }
 
@@ -110,7 +110,7 @@ export function findAdapterNote(steps: Steps): string | undefined {
 
 function joinSentences(steps: Steps, input: InputText, effects: readonly string[]): string {
   const describeMember = (phrases: readonly string[]) =>
-    phrases.length === 0 ? [] : [`${nameRunMember(steps[0]!.member)} ${formatList(phrases)}.`];
+    phrases.length === 0 ? [] : [`${labelMember(steps[0]!.member)} ${formatList(phrases)}.`];
 
   const sentences =
     "predicate" in input
@@ -121,7 +121,7 @@ function joinSentences(steps: Steps, input: InputText, effects: readonly string[
 
 function describeInput(steps: Steps, origin: string | undefined): InputText {
   const { op, member, arg, job } = steps[0]!;
-  const [name, peer] = [nameRunMember(member), nameRunMember(arg)];
+  const [name, peer] = [labelMember(member), labelMember(arg)];
   const times = steps.length === 1 ? "" : ` ${steps.length} times`;
   const describeRequest = (request: string) => ({
     sentence: `A client asks ${name}${times} to ${request}`,
@@ -183,7 +183,7 @@ const arrivalAdjectives = { again: "duplicate", late: "delayed", older: "earlier
 /** Returns a phrase such as "receives Vote from n3", or "receives a delayed Vote from n3 (sent in event 2)". */
 function describeDelivery(steps: Steps, origin: string | undefined): string {
   const { message, arrival } = steps[0]!;
-  const sender = nameRunMember(message!.from);
+  const sender = labelMember(message!.from);
   if (arrival === undefined)
     return `receives ${countMessages(steps.length, message!.type)} from ${sender}`;
 
@@ -201,7 +201,7 @@ function describeTimer(steps: Steps, times: string): InputText {
   const step = steps[0]!;
   if (startsElection(step)) return { predicate: `starts an election${times}` };
 
-  const name = nameRunMember(step.member);
+  const name = labelMember(step.member);
   // During the liveness check, the ticks before this one have no event, so a count would mislead.
   if (step.op === "timeout" || step.isRecovery) return { sentence: `Time passes on ${name}` };
   const ticks = sumBy(steps, ({ arg }) => arg);
@@ -243,7 +243,7 @@ function describeUndelivered(steps: Steps): string[] {
  */
 function nameUndelivered(messages: readonly SentMessage[], sent: readonly SentMessage[]): string {
   const { from, type } = messages[0]!;
-  const [sender, receivers] = [nameRunMember(from), nameReceivers(messages)];
+  const [sender, receivers] = [labelMember(from), nameReceivers(messages)];
   const kinds = new Set(messages.map(messageKindKey));
   const total = sent.filter((message) => kinds.has(messageKindKey(message))).length;
 
@@ -255,7 +255,7 @@ function nameUndelivered(messages: readonly SentMessage[], sent: readonly SentMe
 }
 
 const nameReceivers = (messages: readonly SentMessage[]): string =>
-  nameRunMembers(uniq(messages.map(({ to }) => to)));
+  labelMembers(uniq(messages.map(({ to }) => to)));
 
 const countMessages = (count: number, type: string): string =>
   count === 1 ? toPlainLine(type) : `${count} ${toPlainLine(type)} messages`;

@@ -7,9 +7,9 @@
 
 import { memoizeByObject } from "#model/memoize.ts";
 import type { SavedState } from "#checker/real-code/failures/saved-run.ts";
+import { labelMember } from "#checker/real-code/run/labels.ts";
 import type { PartialMemberState } from "#traces/format/election-events.ts";
 import { unknownTerm, type MemberLog, type MemberStatesByName } from "#traces/render/timeline.ts";
-import { nameRunMember } from "./names.ts";
 import type { ReportedStates } from "./steps.ts";
 
 /** @param down - The members that stay down. */
@@ -20,7 +20,7 @@ export const toTimelineStates = (
   new Map(
     [...states].map(([id, saved]) => {
       const state = convertState(saved);
-      return [nameRunMember(id), down.includes(id) ? { ...state, up: false } : state];
+      return [labelMember(id), down.includes(id) ? { ...state, up: false } : state];
     }),
   );
 
@@ -31,7 +31,7 @@ const convertState = memoizeByObject((state: SavedState): PartialMemberState => 
     up: !state.stopped,
     role: findRole(state),
     ...(term !== undefined && { term }),
-    ...(vote !== undefined && { vote: vote === 0 ? null : nameRunMember(vote) }),
+    ...(vote !== undefined && { vote: vote === 0 ? null : labelMember(vote) }),
     ...(log !== undefined && { log: convertLog(first, log) }),
     ...(commit !== undefined && { commit }),
     reported: {
@@ -56,7 +56,7 @@ function convertLog(first: number, terms: readonly number[]): MemberLog {
 
 function convertMembership({ voters, learners = [], outgoing = [] }: SavedState) {
   if (voters === undefined) return undefined;
-  const name = (ids: readonly number[]): string[] => ids.map(nameRunMember).sort();
+  const name = (ids: readonly number[]): string[] => ids.map(labelMember).sort();
   const joint = { voters: name(outgoing), learners: [], autoLeave: false };
   return {
     voters: name(voters),
