@@ -1,4 +1,9 @@
-/** States the model of a trace. It reads the fields that a replay verifies, and trusts no name. */
+/**
+ * Describes the model in which a trace was found: its variant, initial state, network, clocks and bounds.
+ *
+ * A trace's names can be edited without breaking its replay, so we describe it from the fields that a replay
+ * verifies. A trace named "etcd-3.6" whose rules enable PreVote is shown as "etcd-3.6 (etcd-3.6+prevote)".
+ */
 
 import { minBy, pickBy, union } from "es-toolkit";
 
@@ -106,7 +111,7 @@ const switchDescriptions: Record<ScenarioSwitch, string> = {
   oneEntryPerAppend: "one entry per append",
   unlimitedFaults: "any number of partitions and heals",
   openEndedPauses: "pauses of any length",
-  sparesLeaders: "no fault strikes a connected leader or candidate",
+  sparesLeaders: "no fault hits a connected leader or candidate",
   queuesWhileDown: "messages wait for a member that is down",
   messagesOutliveCrashes: "messages in flight survive a crash",
   appliesLate: "members may apply entries late",
@@ -130,7 +135,7 @@ function describeBounds({ scenarioSettings, network, bounds, claim }: Trace): st
     .filter(([name]) => scenarioSettings[name as ScenarioSwitch])
     .map(([, description]) => description);
   const settings = listSettings(pickBy({ pauseTicks, maxInflight, removedMembers }, Boolean));
-  // A page sets its budgets out of reach. They bear neither on a walk nor on a violation of safety.
+  // The playground uses budgets that nobody can exhaust, so listing them would say nothing.
   const isPlayed = scenarioSettings.name === "what-if" && /walk|counterexample/.test(claim.kind);
   const limits = isPlayed ? "one run, played by hand" : `up to ${counts.join(", ")}`;
   return [limits, ...switches, ...settings].join("; ");

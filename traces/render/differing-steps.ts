@@ -12,7 +12,13 @@ import type { TraceStep } from "#traces/format/documents.ts";
 import { isVoteRequest, nameMessageType, receivedMessageOf } from "./messages.ts";
 import type { StepDifferences } from "./timeline.ts";
 import type { TraceTimelineStep } from "./trace-timeline.ts";
-import { fieldLabels, formatMessageFields, formatOwnState, formatValue, spellOutValue } from "./values.ts";
+import {
+  fieldLabels,
+  formatMessageFields,
+  formatOwnState,
+  formatValue,
+  spellOutValue,
+} from "./values.ts";
 
 /** Returns the differences of a step, without those that merely follow from another. */
 export function selectMainDifferences({ differs = [], differences = [] }: TraceStep) {

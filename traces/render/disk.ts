@@ -1,4 +1,9 @@
-/** Words the difference between a member's memory and its stalled disk. */
+/**
+ * Describes the difference between a member's memory and its stalled disk.
+ *
+ * For example, a member that votes while its disk is stalled has "term 3 and a vote for b" only in memory.
+ * A power loss takes exactly that away, which is usually the key to the counterexample.
+ */
 
 import { compact, isEqual } from "es-toolkit";
 

@@ -1,4 +1,9 @@
-/** Derives the sides of a partition from the members' broken links. */
+/**
+ * Derives the sides of a network partition from the members' broken links.
+ *
+ * The model knows only single links. If those from a to b and from a to c are broken, a reader would rather
+ * see "Partition: a | b, c".
+ */
 
 import { partition, uniqBy } from "es-toolkit";
 

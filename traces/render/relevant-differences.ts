@@ -1,13 +1,13 @@
 /**
- * Selects the differences from the base that can matter to a violation.
+ * Selects the differences from the base variant that can matter to a violation.
  *
- * A port of another library differs from etcd in nearly every step, because it keeps its books in its own way.
+ * A model of another library differs from etcd in nearly every step, because its bookkeeping is different.
  * Of these two rows, only the first can explain a lost entry:
  *
- *     commit: 2 (base: 1)
- *     progress of b: state probe, recentActive false (base: state replicate, recentActive true)
+ *     commit is 2 (base: 1)
+ *     progress of b is state probe, recentActive false (base: state replicate, recentActive true)
  *
- * The selection changes only what a table tells. A trace keeps all differences, and `--verbose` shows them.
+ * The selection changes only what a table shows. A trace keeps all differences, and `--verbose` shows them.
  */
 
 import { countBy, isEqual, uniq } from "es-toolkit";
@@ -28,13 +28,13 @@ export function keepRelevantDifferences({ claim }: Trace, timeline: TraceTimelin
     const { differences } = step.traceStep;
     // Older traces have only the names of the fields.
     if (differences === undefined) return step;
-    const eventful = differences.filter((each) => !differsInRefusals(each));
+    const significant = differences.filter((each) => !differsInRefusals(each));
     // Whatever else happens in a cycle may be what undoes all progress.
-    if (step.index >= (timeline.cycleStart ?? Infinity)) return withDifferences(step, eventful);
+    if (step.index >= (timeline.cycleStart ?? Infinity)) return withDifferences(step, significant);
 
-    const relevant = isAboutSafety ? selectRisks(eventful, step) : eventful;
+    const relevant = isAboutSafety ? selectRiskyDifferences(significant, step) : significant;
     const isRoutine = (each: Difference) =>
-      routineTopics.includes(nameTopic(each)) && !(isAboutSafety && nameTopic(each) === "progress");
+      routineTopics.includes(getTopic(each)) && !(isAboutSafety && getTopic(each) === "progress");
     return withDifferences(
       step,
       relevant.filter((each) => !isRoutine(each)),
@@ -53,16 +53,14 @@ function withDifferences(step: TraceTimelineStep, kept: readonly Difference[]): 
 
 const bookkeepingTopics = ["own", "votes", "progress"];
 
-/** Bookkeeping that differs in this many steps is the module's way of working, and no event. */
+/** Bookkeeping that differs in this many steps is simply how the module works, so it explains nothing. */
 const minRoutineSteps = 5;
 
 /** Returns the first word of a field, as in "progress" for "progress of mn-1". */
-const nameTopic = ({ field }: Difference): string => field.split(" ")[0]!;
+const getTopic = ({ field }: Difference): string => field.split(" ")[0]!;
 
 function listRoutineTopics(steps: readonly TraceTimelineStep[]): string[] {
-  const topics = steps.flatMap(({ traceStep }) =>
-    uniq(traceStep.differences?.map(nameTopic) ?? []),
-  );
+  const topics = steps.flatMap(({ traceStep }) => uniq(traceStep.differences?.map(getTopic) ?? []));
   const counts = countBy(topics, (topic) => topic);
   return bookkeepingTopics.filter((topic) => (counts[topic] ?? 0) >= minRoutineSteps);
 }
@@ -75,7 +73,7 @@ function differsInRefusals({ field, value, base }: Difference): boolean {
 
 // A violation of safety
 
-/** Raft keeps these whatever its timers do, and whichever messages are lost. A read may depend on a clock. */
+/** These hold in Raft regardless of timers and lost messages. LinearizableReads is missing, since a lease read depends on a clock. */
 const safetyProperties = [
   "ElectionSafety",
   "LeaderAppendOnly",
@@ -88,21 +86,24 @@ const safetyProperties = [
   "CommittedEntriesSurvive",
 ];
 
-/** These say only when a member acts. What it then does shows in its other fields, or in its messages. */
+/** These fields determine only when a member acts. What it then does shows in its other fields, or in its messages. */
 const timingTopics = ["electionElapsed", "heartbeatElapsed", "timeout", "lead", "leadTransferee"];
 
 /** Keeps the differences by which a member stores, claims or believes something that its base would not. */
-function selectRisks(differences: readonly Difference[], step: TraceTimelineStep): Difference[] {
+function selectRiskyDifferences(
+  differences: readonly Difference[],
+  step: TraceTimelineStep,
+): Difference[] {
   // Only a timeline of log lines has partial states.
   const sender = step.after.get(step.member) as TraceMemberState;
   const appends = step.traceStep.sent.filter(({ type }) => type === "MsgApp");
-  const areAppendsTrue = appends.every((append) => isTrueAppend(append, sender));
+  const areAppendsValid = appends.every((append) => isValidAppend(append, sender));
 
   return differences.flatMap((difference) => {
-    const topic = nameTopic(difference);
+    const topic = getTopic(difference);
     if (topic === "progress") return selectHigherMatch(difference);
-    const isTrue = topic === "MsgApp" && areAppendsTrue;
-    return isTrue || promisesLess(difference) || timingTopics.includes(topic) ? [] : [difference];
+    const isValid = topic === "MsgApp" && areAppendsValid;
+    return isValid || promisesLess(difference) || timingTopics.includes(topic) ? [] : [difference];
   });
 }
 
@@ -110,7 +111,7 @@ function selectRisks(differences: readonly Difference[], step: TraceTimelineStep
 const promisesLess = ({ field, value }: Difference): boolean =>
   field.startsWith("Msg") && (value === "none" || value.includes("reject true"));
 
-/** Of a peer's progress, only its match index enters a commit. The rest is flow control. */
+/** Of a peer's progress, only the match index affects what is committed. The rest is flow control. */
 function selectHigherMatch({ field, value, base }: Difference): Difference[] {
   const [match, baseMatch] = [value, base].map((text) =>
     Number(/\bmatch (\d+)/.exec(text)?.[1] ?? 0),
@@ -121,7 +122,7 @@ function selectHigherMatch({ field, value, base }: Difference): Difference[] {
 }
 
 /** A leader may send any part of its log at any time, with any commit index that it has reached. */
-function isTrueAppend(append: TraceMessage, sender: TraceMemberState): boolean {
+function isValidAppend(append: TraceMessage, sender: TraceMemberState): boolean {
   const { term, index = 0, logTerm = 0, entries = [], commit = 0 } = append;
   if (sender.role !== "leader" || term !== sender.term || commit > sender.commit) return false;
   if (findTerm(sender, index) !== logTerm) return false;

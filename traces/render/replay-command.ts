@@ -1,4 +1,9 @@
-/** Words the command with which a page offers to replay its trace. */
+/**
+ * Builds the command with which a page offers to replay its trace.
+ *
+ * A trace identifies a variant module only by its hash. The command must name the module's file, as in
+ * `npx quorate replay trace.json --variant my-change.mjs`.
+ */
 
 import type { Trace } from "#traces/format/documents.ts";
 import { quoteForShell } from "#traces/util/shell.ts";

@@ -41,7 +41,7 @@ export interface ReportPageOptions {
   readonly starts?: readonly PlaygroundStart[];
 }
 
-/** What the question of a lesson is about. It selects how the answer is computed. */
+/** What the question of a lesson is about. It selects how the conclusion is computed. */
 export type LessonTopic = "election" | "splitVote" | "disruption" | "entry" | "safeCommit";
 
 export interface PlaygroundStart {
@@ -68,7 +68,7 @@ export const buildPageHeaderData = (data: TracePageData): PageHeaderData => ({
 /** Returns the timeline of a trace's page, which is built once. */
 export const getTraceTimeline = (trace: Trace): TraceTimeline => presentTrace(trace).timeline;
 
-/** A page has the events of the screen and of the file, under the same numbers. */
+/** The page numbers its events in the same way as the terminal output and the JSON file. */
 const presentTrace = memoizeByObject((trace: Trace) => {
   const timeline = buildTraceTimeline(trace);
   const events = listEvents(trace, timeline);

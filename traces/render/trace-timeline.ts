@@ -1,4 +1,4 @@
-/** The timeline of a trace also has the model's own steps, from which its sentences and its table are derived. */
+/** Extends a timeline with the trace's original steps, from which its sentences and its table are derived. */
 
 import type { TraceStep } from "#traces/format/documents.ts";
 import type { ExecutionTimeline, TimelineStep } from "./timeline.ts";

@@ -1,4 +1,9 @@
-/** Shows which members of a rollout are old, and which are new. */
+/**
+ * Shows which members run the old version during a rolling upgrade, and which run the new one.
+ *
+ * The model keeps a member's version in its custom state (`own`), where it would look like a field that
+ * the user's module had declared.
+ */
 
 import { isEmptyObject, omit } from "es-toolkit";
 

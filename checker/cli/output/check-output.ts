@@ -113,7 +113,12 @@ function formatOneCheck(row: Row, verbose: boolean): (readonly string[])[] {
   const footnote = explainAssumptionMarker(listCells([row]));
   const table = showsTable ? [formatScenario([row]), formatSentences([footnote])] : [];
   const lead = isSuspected ? ["The cluster seemed stuck after these events:"] : [];
-  return [formatSentences(listNotes(row)), lead, formatCounterexampleTable(trace, verbose), ...table];
+  return [
+    formatSentences(listNotes(row)),
+    lead,
+    formatCounterexampleTable(trace, verbose),
+    ...table,
+  ];
 }
 
 /**

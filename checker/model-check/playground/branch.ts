@@ -6,7 +6,7 @@
  * forbids. That branch has three *stages*, each with its own model: the trace's, one with PreVote, and one
  * whose network is *wider*, meaning that it allows more delay or clock skew.
  *
- * Branches are immutable. Nothing here knows the page or needs Node.js.
+ * Branches are immutable. Nothing here depends on the page or on Node.js.
  */
 
 import { mapValues, omit, pick, unionBy } from "es-toolkit";
@@ -49,19 +49,19 @@ export interface Branch {
   readonly shared: number;
 }
 
-/** What a branch adds to each budget that a move spends, and to the capacity of a channel. */
-const allowance = 1000;
+/** The amount that a branch adds to each fault budget, and to the capacity of a channel. No reader will use it up. */
+const extraBudget = 1000;
 
-/** Returns the model of a trace with room for every move. Its own mostly allows no further fault. */
+/** Returns the model of a trace with larger budgets. The trace itself has usually used up all of its faults. */
 function widenSetup(trace: Trace): ModelSetup {
   const { variant, scenario, searchConfig } = readSetup(trace);
   const budgets = { ...scenario.budgets };
   // A missed tick can be repeated only under the limit that caused it.
   if (!trace.steps.some(({ action }) => action.kind === "missedTick")) delete budgets.soloCampaigns;
   for (const name of ["crashes", "restarts", "partitions", "heals", "proposals"] as const)
-    budgets[name] += allowance;
-  if (mayLoseWrites(variant.rules)) budgets.powerLosses = (budgets.powerLosses ?? 0) + allowance;
-  if (findModule(variant.rules)?.inputs) budgets.inputs = (budgets.inputs ?? 0) + allowance;
+    budgets[name] += extraBudget;
+  if (mayLoseWrites(variant.rules)) budgets.powerLosses = (budgets.powerLosses ?? 0) + extraBudget;
+  if (findModule(variant.rules)?.inputs) budgets.inputs = (budgets.inputs ?? 0) + extraBudget;
 
   // Only a flapping link can be cut or healed. Those of the trace keep their direction.
   const ids = listScenarioMembers(scenario).map(({ node }) => node);
@@ -83,8 +83,8 @@ function widenSetup(trace: Trace): ModelSetup {
       flappingLinks,
     },
     searchConfig: overrideSearchConfig(searchConfig, {
-      loss: trace.network.loss + allowance,
-      capacity: trace.bounds.capacity + allowance,
+      loss: trace.network.loss + extraBudget,
+      capacity: trace.bounds.capacity + extraBudget,
       maxCampaigns: null,
       abstraction: "none",
       termNormalization: false,
@@ -93,7 +93,7 @@ function widenSetup(trace: Trace): ModelSetup {
 }
 
 /**
- * Repeats the steps of a trace, or those of a trap before its faults stop.
+ * Replays the steps of a trace. If the trace stops its faults at some step, the branch ends there.
  *
  * @throws UsageError, with a reason for the reader, if the trace cannot branch.
  */
@@ -117,7 +117,7 @@ export function openBranch(trace: Trace): Branch {
   return { trace, stages: [{ from: 0, setup, cluster, start }], steps, shared: steps.length };
 }
 
-/** Returns the state at the end of a branch, and the model that goes on from it. */
+/** Returns the state at the end of a branch, and the model that continues from it. */
 export function getTip({ stages, steps }: Branch) {
   const { from, setup, cluster, start } = stages.at(-1)!;
   return { setup, cluster, state: steps.length > from ? steps.at(-1)!.after : start };
@@ -168,10 +168,10 @@ export function extendOnWiderNetwork(
   const { setup, state } = getTip(branch);
   const current = pick(setup.searchConfig.network, ["delay", "skew"]);
 
-  // A trial on a very wide network shows how much delay and skew the steps need.
+  // A trial run on a very wide network shows how much delay and skew the steps need.
   const widest = {
-    delay: raiseBound(current.delay, allowance),
-    skew: raiseBound(current.skew, allowance),
+    delay: raiseBound(current.delay, extraBudget),
+    skew: raiseBound(current.skew, extraBudget),
   };
   const needed = fitNetwork(current, state, plan(changeNetwork(branch, widest)));
   if (isJsonEqual(needed, current)) return extendBranch(branch, plan(branch));
@@ -209,7 +209,7 @@ function assertCanBeSaved(branch: Branch): void {
 }
 
 /**
- * Repeats a branch in its last variant and on its last network, because a trace has only one of each.
+ * Replays a branch in its last variant and on its last network, because a trace has only one of each.
  *
  * @throws UsageError if they forbid a step. A wider network is slower to report on a lost snapshot.
  */
@@ -233,8 +233,8 @@ export function mergeStages(branch: Branch): Branch {
 }
 
 /**
- * Lets every member go on under other rules, without a restart. If they leave a module, they lose
- * its state, and their timeouts return to etcd's range. Before the first step, the branch begins in
+ * Switches every member to another variant, without a restart. If they leave a module, they lose
+ * its custom state, and their timeouts return to etcd's range. Before the first step, the branch begins in
  * the variant's own initial state instead, so that it can be saved as a trace.
  *
  * @param keptOverrides - Which of the scenario's settings for single members stay in force.
@@ -261,7 +261,7 @@ export function switchVariant(
   });
   const [from, start] = [branch.steps.length, { ...state, localStates }];
 
-  // A switch under which no step was taken leaves no mark.
+  // A switch that is replaced before any step has been taken needs no stage.
   const stages = branch.stages.filter((stage) => stage.change !== "variant" || stage.from < from);
   if (isJsonEqual(stages.at(-1)!.cluster.memberRules, cluster.memberRules))
     return { ...branch, stages };

@@ -35,10 +35,19 @@ export function Tools({ session }: SessionProps) {
         <button onClick={() => session.say(start.refusal)}>What if?</button>
       ) : (
         <>
-          <button {...withKey("undo")} aria-disabled={!session.canUndo} onClick={() => session.undo()}>
+          <button
+            {...withKey("undo")}
+            aria-disabled={!session.canUndo}
+            onClick={() => session.undo()}
+          >
             Undo
           </button>
-          <button {...withKey("redo")} class="redo" aria-disabled={!session.canRedo} onClick={() => session.redo()}>
+          <button
+            {...withKey("redo")}
+            class="redo"
+            aria-disabled={!session.canRedo}
+            onClick={() => session.redo()}
+          >
             Redo
           </button>
         </>

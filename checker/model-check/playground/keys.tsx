@@ -13,8 +13,8 @@ import { useKeyboardShortcuts } from "#traces/render/html/page-helpers.tsx";
 const shortcuts = {
   timeOut: { key: "t", text: "The member times out" },
   crash: { key: "c", text: "The member crashes, or restarts" },
-  cutOff: { key: "x", text: "The member is cut off, or reconnects" },
-  write: { key: "r", text: "The member gets a request to write" },
+  isolate: { key: "x", text: "The member is isolated, or reconnects" },
+  write: { key: "r", text: "The member receives a client's write" },
   deliverOne: { key: "a", text: "The member's next message arrives" },
   loseOne: { key: "l", text: "The member's next message is lost" },
   mark: { key: "m", text: "Mark the member for a partition" },

@@ -1,11 +1,17 @@
-/** Leads through a lesson step by step, and computes its conclusion from the run. */
+/**
+ * Runs a lesson of the playground, and shows it as a series of slides.
+ *
+ * A lesson asks a question, such as "Who takes over if the leader crashes?", and makes a few scripted moves
+ * (see starts.ts). The reader may run it on any variant, including a buggy one, so the conclusion cannot be
+ * fixed text. The last slide computes it from the run.
+ */
 
 import type { LessonTopic, PlaygroundStart } from "#traces/render/trace-page.ts";
 import { Prose } from "#traces/render/html/page-helpers.tsx";
 import { formatList } from "#traces/util/format.ts";
-import { answers } from "./answers.ts";
 import { getTip, type Branch } from "./branch.ts";
 import { withKey } from "./keys.tsx";
+import { lessonConclusions } from "./lesson-conclusions.ts";
 import {
   describeMoveFailure,
   formatLink,
@@ -16,20 +22,20 @@ import {
 } from "./moves.ts";
 import { presentBranch } from "./record.ts";
 
-/** What a lesson says at one of its positions. */
+/** One page of a lesson: its text, and the moves that have been made up to it. */
 export interface Slide {
   readonly heading: string;
   readonly texts: readonly string[];
   readonly position: Position;
-  /** A lesson that has run two variants concludes with a sample of both, which starts here. */
+  /** A lesson that has run two variants ends with a comparison of random runs, which start here. */
   readonly sampled?: Position | undefined;
 }
 
-/** Where a reader stands among the slides: at the last one whose moves have been made. */
+/** The reader's current slide, which is the last one whose moves have all been made. */
 export interface LessonPlace {
   readonly index: number;
   readonly slide: Slide;
-  /** The course is "left" once the reader has added other moves. Free play has "none". */
+  /** "left" means that the reader has added moves of their own, and "none" that this is free play. */
   readonly course: "followed" | "left" | "none";
 }
 
@@ -85,7 +91,7 @@ function runSteps(steps: NonNullable<PlaygroundStart["steps"]>, start: Position)
   return { slides, earlierRuns, end, warnings };
 }
 
-/** A run goes on until its leader has proved stable. What answers a lesson has happened before that. */
+/** A run goes on until its leader has proved stable. The lesson stops earlier, at the last election or overwritten entry. */
 function countDecisiveSteps({ branch, moves }: Position): number {
   const { timeline, violations } = presentBranch(branch);
   const last = moves.at(-1);
@@ -101,7 +107,7 @@ function countDecisiveSteps({ branch, moves }: Position): number {
 function conclude(topic: LessonTopic, run: Branch): string {
   const { timeline, violations } = presentBranch(run);
   const violated = formatList(violations.map(({ claim }) => claim.property));
-  return answers[topic](timeline) + (violated && ` The run violates ${violated}.`);
+  return lessonConclusions[topic](timeline) + (violated && ` The run violates ${violated}.`);
 }
 
 type SlideProps = Omit<Slide, "position"> & { readonly next: string; readonly onNext: () => void };

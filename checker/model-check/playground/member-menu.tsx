@@ -1,6 +1,6 @@
 /**
  * The moves in the menu of one member. Each completes a sentence that begins with its name: "crashes",
- * "is cut off", "gets S2's vote request (term 3)".
+ * "is isolated", "receives S2's vote request (term 3)".
  */
 
 import type { ClusterAction } from "#model/cluster/actions.ts";
@@ -41,8 +41,11 @@ export function CommonMoves({ marked, onToggleMark, ...props }: MemberProps & Pa
   return (
     <>
       <ActionButton {...props} {...chooseCrashOffer(member)} />
-      <ActionButton {...props} {...chooseCutOffer(member, Boolean(setup.scenario.pauseTicks))} />
-      <ActionButton {...props} kind="propose" text="gets a write" shortcut="write" />
+      <ActionButton
+        {...props}
+        {...chooseIsolationOffer(member, Boolean(setup.scenario.pauseTicks))}
+      />
+      <ActionButton {...props} kind="propose" text="receives a write" shortcut="write" />
       <button
         {...withKey("timeOut", hasKeys)}
         hidden={member.up && member.node.role === "leader"}
@@ -61,7 +64,7 @@ export function CommonMoves({ marked, onToggleMark, ...props }: MemberProps & Pa
         is marked for a partition
       </label>
       <button {...withKey("partition")} onClick={() => session.move("partition", marked.join(""))}>
-        Split off the marked
+        Split off the marked members
       </button>
     </>
   );
@@ -79,10 +82,10 @@ function chooseCrashOffer({ up, node }: Member): Offer {
   return { kind: "crash", text: "crashes", shortcut: "crash" };
 }
 
-function chooseCutOffer({ isolated }: Member, hasPauses: boolean): Offer {
-  if (isolated) return { kind: "heal", text: "reconnects", shortcut: "cutOff" };
-  if (hasPauses) return { kind: "pause", text: "is paused", shortcut: "cutOff" };
-  return { kind: "isolate", text: "is cut off", shortcut: "cutOff" };
+function chooseIsolationOffer({ isolated }: Member, hasPauses: boolean): Offer {
+  if (isolated) return { kind: "heal", text: "reconnects", shortcut: "isolate" };
+  if (hasPauses) return { kind: "pause", text: "is paused", shortcut: "isolate" };
+  return { kind: "isolate", text: "is isolated", shortcut: "isolate" };
 }
 
 /** A button that does not apply keeps its place and the focus, and says why when it is pressed. */
@@ -138,7 +141,7 @@ export function OccasionalMoves({ session, branch, actions, id, hasKeys }: Membe
   });
 }
 
-/** Any other action is a compile error until `describeAction` words it, so that the menu cannot miss a fault. */
+/** Any other action is a compile error until `describeAction` handles it, so that the menu cannot miss a fault. */
 type KindWithoutOccasionalMove =
   // These are common moves.
   | ("crash" | "losePower" | "isolate" | "cut" | "pause" | "propose")
@@ -156,23 +159,23 @@ type KindWithoutOccasionalMove =
   // These occur only in a recorded trace.
   | ("duplicate" | "retryRead" | "pauseApply" | "stopFaults");
 
-/** Words an occasional move, or returns null if the action is not one. */
+/** Describes an occasional move, or returns null if the action is not one. */
 function describeAction(action: ClusterAction, { trace: { members } }: Branch): string | null {
   const nameOf = (id: number): string => members[id - 1]!.name;
   switch (action.kind) {
     case "deliver":
     case "lose": {
-      const verb = action.kind === "lose" ? "misses" : "gets";
+      const verb = action.kind === "lose" ? "misses" : "receives";
       const message = toTraceMessage(action.message, members);
       const term = message.term ? ` (term ${message.term})` : "";
       return `${verb} ${message.from}'s ${nameMessage(message)}${term}`;
     }
     case "input": {
       const subject = action.peer ? `about ${nameOf(action.peer)}` : "";
-      return `gets ${action.name} ${action.value ?? ""} ${subject}`;
+      return `receives ${action.name} ${action.value ?? ""} ${subject}`;
     }
     case "read":
-      return "gets a read";
+      return "receives a read";
     case "stallDisk":
       return "has its disk stall";
     case "restart":
@@ -181,11 +184,11 @@ function describeAction(action: ClusterAction, { trace: { members } }: Branch): 
     case "compact":
       return action.index ? `compacts its log up to entry ${action.index}` : "compacts its log";
     case "transfer":
-      return `hands over to ${nameOf(action.to)}`;
+      return `transfers its leadership to ${nameOf(action.to)}`;
     case "change":
-      return `gets "${formatChange(nameMembers(action.change, members))}"`;
+      return `is asked for the membership change "${formatChange(nameMembers(action.change, members))}"`;
     case "heal":
-      return action.link ? `regains ${nameOf(action.link.to)}` : null;
+      return action.link ? `regains its link to ${nameOf(action.link.to)}` : null;
     default:
       action.kind satisfies KindWithoutOccasionalMove;
       return null;

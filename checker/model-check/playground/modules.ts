@@ -42,7 +42,8 @@ export function loadPageModule(
   embedded?: EmbeddedModule,
 ): void {
   if (hash === undefined) return;
-  if (rollout !== undefined) throw new UsageError("The page of a rollout cannot try other steps.");
+  if (rollout !== undefined)
+    throw new UsageError("The page of a rolling upgrade cannot try other steps.");
   const mutant = findMutantModule(hash);
   const module = completeModule(toPlainData(mutant ?? evaluate(embedded), "variant"));
   const step = createStep(module);
@@ -87,7 +88,7 @@ function createStep(module: CompleteModule): ConcreteTimeoutStepFunction {
 /** A branch is presented again after every move, so the call behind each step is found only once. */
 const callsByStep = new WeakMap<object, ReturnType<typeof findStepCall>>();
 
-/** Marks the steps of a branch in which a module differs from its base. */
+/** Marks the steps of a branch in which a module differs from its base variant. */
 export function markModuleSteps(trace: Trace, { stages, steps }: Branch): Trace {
   const calls = steps.map((step, i) => {
     const { cluster, start } = stages.findLast(({ from }) => from <= i)!;

@@ -26,13 +26,18 @@ import {
   timeOutNext,
 } from "./runs.ts";
 import { maxRunSteps } from "./scheduler.ts";
-import { needsUpgradeForPreVote, preVoteRelease, switchPreVote, switchRelease } from "./variant-switches.ts";
+import {
+  needsUpgradeForPreVote,
+  preVoteRelease,
+  switchPreVote,
+  switchRelease,
+} from "./variant-switches.ts";
 
 /** A branch, and the moves that led to it. */
 export interface Position {
   readonly branch: Branch;
   readonly moves: readonly PlaygroundMove[];
-  /** What the last move found, if its steps do not show that. */
+  /** A sentence on the result of the last move, if its steps do not show that result. */
   readonly outcome?: string;
   /** The position before the last move. */
   readonly previous?: Position;
@@ -58,13 +63,13 @@ export interface PlaygroundMove {
   readonly argument: string;
 }
 
-/** Lists the single steps by which a branch can go on. */
+/** Lists the single steps by which a branch can continue. */
 export function listNextSteps(branch: Branch) {
   const { cluster, state } = getTip(branch);
   return listEnabledSteps(cluster, state);
 }
 
-/** Takes the steps of some kind until none is left. Throws `refusal` if there is none at all. */
+/** Takes matching steps until none is left. Throws `UsageError` with the text `refusal` if there is none at all. */
 const takeAll = (branch: Branch, isWanted: (action: ClusterAction) => boolean, refusal: string) =>
   extendOnWiderNetwork(branch, (start) => {
     let end = start;

@@ -22,7 +22,7 @@ export interface Destination {
   readonly position: Position;
   /** The index of the step to show first. The default is the last step. */
   readonly step?: number;
-  /** The index of the last step that is not hidden. By default, only those that are yet to be played are. */
+  /** The index of the last step that is not hidden. By default, a step is hidden only until it has been played. */
   readonly played?: number;
   /** How far to play from that step. By default, the page pauses. */
   readonly goal?: Goal;
@@ -73,7 +73,7 @@ export function findUndoDestination(
 export function findNextSlide(slides: readonly Slide[], place: LessonPlace): Destination | null {
   const current = place.slide.position;
   const next = slides[place.index + 1]?.position;
-  // A reader who has made own moves after the last slide returns to that slide.
+  // A reader who has made moves of their own after the last slide returns to that slide.
   if (next === undefined) return place.course === "left" ? { position: current } : null;
 
   // A slide may rewind the run, so its first move need not be its earliest.

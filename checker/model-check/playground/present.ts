@@ -1,4 +1,9 @@
-/** Works out what a page shows: its own trace, or a branch with a header that says so. */
+/**
+ * Decides what a page shows for a position: the recorded trace, or the reader's own branch.
+ *
+ * As soon as the reader makes a move, the trace's claim no longer applies. So a branch gets a header of its
+ * own, such as "What if: etcd-3.4, in a branch after step 14".
+ */
 
 import { describeRules, describeTraceConfiguration } from "#traces/render/configuration.ts";
 import type { PageHeaderData } from "#traces/render/html/page-data.ts";

@@ -1,4 +1,9 @@
-/** Records a branch as a trace: for the page to show, or for `quorate replay`. */
+/**
+ * Records a branch as a trace, either for the page to show or for `quorate replay`.
+ *
+ * A trace that replays needs a hash of every state, which a browser computes asynchronously. The page
+ * records its branch again after each move, so it skips the hashes until the reader saves the trace.
+ */
 
 import { clusterStateKey } from "#model/cluster/cluster.ts";
 import type { ClusterState } from "#model/cluster/system.ts";
@@ -16,7 +21,7 @@ const noViolation = {
   reason: "no step of this branch violates a safety invariant",
 } as const;
 
-/** Records the steps. Each logs in the words of the release that took it. */
+/** Each step gets the log lines of the release that took it, since the wording differs between releases. */
 function recordBranch(branch: Branch, hashOf: (state: ClusterState) => string) {
   const { setup, cluster, start } = branch.stages[0]!;
   const violations = listViolations(branch);
@@ -48,7 +53,7 @@ export function presentBranch(branch: Branch) {
   return { trace, timeline, violations };
 }
 
-/** Gives the steps that a branch shares with its trace what only that trace knows of them. */
+/** Copies the original trace's times and log lines to the steps that the branch shares with it. */
 function restoreSharedSteps(recorded: Trace, { trace: original, shared }: Branch): Trace {
   const { history, scenarioSettings } = original;
   const steps = recorded.steps.map((step, i) =>

@@ -15,10 +15,10 @@ import { takeSteps, type PlaygroundStep } from "./scheduler.ts";
 /** A run gives up after this many election timeouts. */
 export const horizonTimeouts = 40;
 
-/** A leader is stable once it has been followed for this many, by when any timer would have expired. */
+/** A leader is stable once all members have followed it for this many election timeouts. By then, any timer would have expired. */
 export const followedTimeouts = 2;
 
-/** A leader that some member never follows is stable once it has kept its quorum for this many. */
+/** A leader that some member never follows is stable once it has kept its quorum for this many election timeouts. */
 export const quorumTimeouts = 10;
 
 /** Delivers the messages in flight, and those that they cause. Throws `UsageError` if there is none. */
@@ -64,7 +64,7 @@ export function timeOutNext(branch: Branch, id: number): PlaygroundStep[] {
   const { cluster, state } = getTip(branch);
   const { up, node } = state.localStates[id - 1]!;
 
-  // A leader does not tick alone, because it would step down for lack of answers.
+  // A leader does not tick alone, because it would step down for lack of replies.
   const paces: Pace[] = node.role === "leader" ? ["last", "first"] : ["last", "first", "alone"];
   for (const pace of paces) {
     const steps = tryToTimeOut(branch, id, pace);
@@ -104,7 +104,7 @@ function tryToTimeOut(branch: Branch, id: number, pace: Pace): PlaygroundStep[] 
   for (const step of run) {
     steps.push(step);
     if (step.edgeLabels & edgeLabelFlags.timeout) return step.action.member === id ? steps : null;
-    // After two election timeouts, CheckQuorum has deposed any leader that it is going to. A timer that
+    // After two election timeouts, CheckQuorum has made any leader without a quorum step down. A timer that
     // is still being reset then will never expire.
     const isTimerReset = step.after.localStates[id - 1]!.node.electionElapsed === 0;
     if (step.time > (isTimerReset ? 2 * electionTick + 1 : maxTime)) return null;
@@ -113,7 +113,7 @@ function tryToTimeOut(branch: Branch, id: number, pace: Pace): PlaygroundStep[] 
 }
 
 /**
- * Runs on with random timeouts and tick offsets until a leader is stable.
+ * Continues with random timeouts and tick offsets until a leader is stable.
  *
  * @returns The steps, and the time until that leader was elected. It is 0 if the leader stayed, and
  *   `Infinity` if the run gave up.

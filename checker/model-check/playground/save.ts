@@ -1,4 +1,10 @@
-/** Saves an execution as a file or a link. A function that saves returns the message to show to the reader. */
+/**
+ * Saves the reader's execution as a link, a trace or a copy of the page.
+ *
+ * A page has no storage of its own, so the URL holds the reader's moves, as in
+ * `?start=2&what-if=5f1c09a2b7e4_14.timeout.2#step=20`. A saved copy has no such URL, and therefore keeps the
+ * query in an attribute of its <html> element. Each function that saves returns the message for the reader.
+ */
 
 import type { Trace } from "#traces/format/documents.ts";
 import { withEvents } from "#traces/render/counterexample.ts";

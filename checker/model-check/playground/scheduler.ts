@@ -31,7 +31,7 @@ interface Schedule {
   /** The time of each member's next tick, in ticks from now. Its later ticks follow at intervals of 1. */
   readonly tickOffsets: readonly number[];
   readonly random: Random;
-  /** Decides whether a timeout expires, if the model allows both. By default, that is random. */
+  /** Decides whether an election timeout expires, if the model allows both. By default, that is random. */
   readonly fires?: (member: Member) => boolean;
   /** Selects the messages that stay in flight. */
   readonly isHeld?: (message: Message) => boolean;

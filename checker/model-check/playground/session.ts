@@ -282,11 +282,16 @@ export class Session {
 
   #takeSnapshot(): Snapshot {
     const { start, linksByStart } = this.state;
-    return { start, linksByStart, destination: pinDestination(this.#requirePosition(), this.playback) };
+    return {
+      start,
+      linksByStart,
+      destination: pinDestination(this.#requirePosition(), this.playback),
+    };
   }
 
   #restore({ destination, ...restored }: Snapshot): void {
-    if (restored.start !== this.state.start) writeQuery({ start: formatStart(restored.start.index) });
+    if (restored.start !== this.state.start)
+      writeQuery({ start: formatStart(restored.start.index) });
     this.update(restored);
     this.#goTo(destination);
   }

@@ -4,7 +4,7 @@
  *
  * Each step of a lesson is a script and a text. The page runs the script with `runScript` (moves.ts):
  *
- *     crash 1, propose 1, timeout 1   S1 crashes, gets a write, or times out
+ *     crash 1, propose 1, timeout 1   S1 crashes, receives a write, or times out
  *     lose 2                          a message to S2 is lost
  *     deliver                         all messages arrive
  *     partition 12, heal              S1 and S2 are split off, or all links heal
@@ -39,7 +39,7 @@ type Opening = (step: ClusterStep, stepCount: number) => boolean;
 /** A module's members may exchange messages forever. */
 const maxOpeningSteps = 100;
 
-function record(setup: ModelSetup, opening?: Opening) {
+function recordStart(setup: ModelSetup, opening?: Opening) {
   const cluster = createUnreducedCluster(setup);
   const path = startPath(cluster);
   for (let count = 0; opening && count < maxOpeningSteps; count += 1)
@@ -74,7 +74,7 @@ function recordFigure8(variant: RaftVariant | string) {
   const setup = buildCluster(variant, specs);
   const scenario = { ...setup.scenario, term: 4, oneEntryPerAppend: true };
   const searchConfig = overrideSearchConfig(setup.searchConfig, { loss: maxOpeningSteps });
-  return record({ ...setup, scenario, searchConfig }, ({ action }, stepCount) => {
+  return recordStart({ ...setup, scenario, searchConfig }, ({ action }, stepCount) => {
     if (stepCount === 0) return action.kind === "tick" && action.member === 1;
     if (!("message" in action)) return false;
     const { type, to, entries } = action.message;
@@ -87,7 +87,7 @@ function recordFigure8(variant: RaftVariant | string) {
 const incidentSteps = [
   [
     "seek 15",
-    "mn-1 answers a heartbeat with its higher term, and campaigns. A member that believes it has a leader ignores campaigns for a while: that is its lease.",
+    "mn-1 replies to a heartbeat with its higher term, and campaigns. A member that believes it has a leader ignores campaigns for a while: that is its lease.",
   ],
   [
     "seek 71",
@@ -105,7 +105,7 @@ const incidentSteps = [
   ["run 0", "Time passes, with random timeouts. See whether mn-1 can still delay the election."],
 ] as const;
 
-// A lesson's text says what is done and what to watch. What comes of it depends on the variant.
+// A lesson's text says what is done and what to watch. The outcome depends on the variant.
 const figure8Steps = [
   ["crash 1, lose 2, lose 3", "S1 crashes, and both copies of its entry 3 are lost on their way."],
   [
@@ -137,18 +137,18 @@ interface StartOptions {
 }
 
 function createFreePlay(variant: RaftVariant | string, options: StartOptions): PlaygroundStart {
-  // A scenario's own network may count no ticks. A move widens this one if it must.
+  // A scenario's own network may count no ticks. We use a synchronous one, which a move relaxes when it needs to.
   const given = resolveModelOptions(variant, { ...options, delay: "sync" });
   const { name, description, members } = given.scenario;
-  const invitation = "Click a member's name to crash it, cut it off or give it a write.";
+  const invitation = "Click a member's name to crash it, isolate it or give it a write.";
   if (options.scenario !== undefined)
     return {
       title: `Scenario ${name}`,
       introduction: `${description} ${invitation}`,
-      trace: record(given),
+      trace: recordStart(given),
     };
 
-  const healthy = record(buildCluster(variant, listHealthyMembers(members)));
+  const healthy = recordStart(buildCluster(variant, listHealthyMembers(members)));
   return { title: "Free play", introduction: invitation, trace: healthy };
 }
 
@@ -157,14 +157,14 @@ function listLessons(variant: RaftVariant | string, members: number): Playground
   const crashed = { ...follower, condition: "down", lead: 0 } as const;
   const figure8 =
     "As in the Raft paper, S1 leads term 4 and has copied entry 2, of term 2, to a majority.";
-  const healthy = record(buildCluster(variant, listHealthyMembers(members)));
+  const healthy = recordStart(buildCluster(variant, listHealthyMembers(members)));
   return [
     {
       title: "A first election",
       introduction:
         "Every member starts as a follower. Who becomes the leader, and by whose votes?",
       topic: "election",
-      trace: record(buildCluster(variant, Array<MemberSpec>(members).fill(emptyMember))),
+      trace: recordStart(buildCluster(variant, Array<MemberSpec>(members).fill(emptyMember))),
       steps: [
         ["timeout 1", "S1's timeout expires first, and it asks the others for their votes."],
         ["deliver", "The messages arrive. S1 needs a majority, which includes its own vote."],
@@ -176,7 +176,7 @@ function listLessons(variant: RaftVariant | string, members: number): Playground
       topic: "election",
       trace: healthy,
       steps: [
-        ["propose 1, deliver", "S1 gets a write. It is committed once a majority has it."],
+        ["propose 1, deliver", "S1 receives a write. It is committed once a majority has it."],
         ["crash 1", "S1 crashes. No heartbeat resets the others' timers any more."],
         ["run 0", "Time passes. The member whose random timeout expires first asks for votes."],
       ],
@@ -185,7 +185,7 @@ function listLessons(variant: RaftVariant | string, members: number): Playground
       title: "A split vote",
       introduction: "The leader of three members is down. What if the other two time out together?",
       topic: "splitVote",
-      trace: record(buildCluster(variant, [crashed, follower, follower])),
+      trace: recordStart(buildCluster(variant, [crashed, follower, follower])),
       steps: [
         ["timeout 2, timeout 3", "S2 times out, and so does S3 before S2's request has arrived."],
         ["deliver", "The requests arrive. A member has only one vote in each term."],
@@ -197,10 +197,13 @@ function listLessons(variant: RaftVariant | string, members: number): Playground
       introduction:
         "S1 leads five members. What becomes of a write that it takes during a partition?",
       topic: "entry",
-      trace: record(buildCluster(variant, listHealthyMembers(5))),
+      trace: recordStart(buildCluster(variant, listHealthyMembers(5))),
       steps: [
         ["partition 12", "The network splits S1 and S2 off from the other three."],
-        ["propose 1, deliver", "S1 gets a write, entry 2. To commit it, S1 needs three copies."],
+        [
+          "propose 1, deliver",
+          "S1 receives a write, entry 2. To commit it, S1 needs three copies.",
+        ],
         ["timeout 3, deliver", "S3 hears no heartbeat, and campaigns among the majority."],
         ["heal, run 0", "The network heals. Watch S1's write in the members' logs."],
       ],

@@ -1,6 +1,6 @@
 /**
- * Chooses the variant in which a branch goes on when the reader picks another release, or switches PreVote.
- * For example, a branch in etcd-3.4 goes on in etcd-3.4+prevote. No member restarts for that.
+ * Chooses the variant in which a branch continues when the reader picks another release, or switches PreVote.
+ * For example, a branch in etcd-3.4 continues in etcd-3.4+prevote. No member restarts for that.
  */
 
 import { readSetup } from "#checker/core/exhaustive/traces/concrete-steps.ts";
@@ -50,7 +50,7 @@ export function switchPreVote(branch: Branch, preVote: boolean): Branch {
   return switchVariant(branch, { ...variant, name, rules }, "allButPreVote");
 }
 
-/** Adds the suffixes with which a release goes on changing the membership as the branch does. */
+/** Adds the suffixes that a release needs in order to continue the membership changes of the branch. */
 function keepMembershipRules(branch: Branch, release: RaftVariant): RaftVariant {
   const { state, cluster } = getTip(branch);
   const nodes = state.localStates.map(({ node }) => node);
@@ -71,6 +71,7 @@ function keepMembershipRules(branch: Branch, release: RaftVariant): RaftVariant 
 
   if (!cluster.memberRules.some(allowsJointChanges)) return variant;
   const problem = explainLackOfJoint(release);
-  if (problem !== null) throw new UsageError(`${release.name} cannot go on: ${problem}.`);
+  if (problem !== null)
+    throw new UsageError(`${release.name} cannot continue this run: ${problem}.`);
   return withSetting(variant, jointSuffix, selectJointRules(release.rules));
 }

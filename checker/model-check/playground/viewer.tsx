@@ -12,7 +12,7 @@ import { MoreMenu, Tools, useMemberMenus } from "./controls.tsx";
 import { SlideView } from "./lesson.tsx";
 import type { Page } from "./open-start.ts";
 import type { Session } from "./session.ts";
-import { Spread } from "./spread.tsx";
+import { PreVoteComparison } from "./prevote-comparison.tsx";
 import { useSession } from "./use-session.ts";
 
 export function WhatIfViewer(page: Page) {
@@ -71,7 +71,7 @@ function Comparison({ session }: { readonly session: Session }) {
   const start = requested ?? (session.isFollowingLesson ? session.place?.slide.sampled : undefined);
   if (start === undefined) return null;
   return (
-    <Spread
+    <PreVoteComparison
       start={start}
       isRequested={requested !== null}
       onPick={(from, seed) => session.showRun(start, from, seed)}

@@ -1,4 +1,4 @@
-/** The browser entry point of the page of a search that has found a failure. */
+/** The browser entry point of the HTML report of failing runs. It replaces the static HTML with the viewer. */
 
 import { render } from "preact";
 

@@ -108,12 +108,10 @@ function FailureView({ failure, coverage, chooser }: FailureProps) {
       playsTo="end"
       tools={[chooser, <KeyHelp />]}
       menu={<button popovertarget="help">Keys (?)</button>}
-      aside={
-        [
-          <Lines title="Messages during the last election timeout" lines={listLastMessages(run)} />,
-          <Lines title="The adapter's error output" lines={errorOutput} />,
-        ]
-      }
+      aside={[
+        <Lines title="Messages during the last election timeout" lines={listLastMessages(run)} />,
+        <Lines title="The adapter's error output" lines={errorOutput} />,
+      ]}
       summary={[
         command !== undefined && [<h3>Replay</h3>, <CommandBlock command={command} />],
         <h3>Run</h3>,

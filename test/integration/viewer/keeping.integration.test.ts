@@ -87,7 +87,11 @@ describe("an execution is kept", () => {
     "Back restores the run that %s took away, also after a reload",
     async (button) => {
       await withPage(await renderPlayground(), {}, async ({ page }) => {
-        const readAll = async () => [await readRows(page), await readUrl(page), await readShownStep(page)];
+        const readAll = async () => [
+          await readRows(page),
+          await readUrl(page),
+          await readShownStep(page),
+        ];
         await pressKeys(page, "1c 2t d");
         const before = await readAll();
         await pressButton(page, button);
@@ -204,22 +208,27 @@ describe("a counterexample", () => {
     await withPage(await renderLivelock(), {}, async ({ page }) => {
       await page.keyboard.press("End");
       const { firstStep, lastStep } = livelock.claim.cycle!;
-      expect(await page.innerText("[aria-current]")).toContain(`steps ${firstStep} to ${lastStep} repeat forever`);
+      expect(await page.innerText("[aria-current]")).toContain(
+        `steps ${firstStep} to ${lastStep} repeat forever`,
+      );
       await pressButton(page, "Start over");
       expect(await readShownStep(page)).toBe(0);
     });
   });
 
-  test.for([0, 30])("returns to its release if PreVote is turned on and off after step %i", async (step) => {
-    await withPage(await renderLivelock(), {}, async ({ page }) => {
-      await branchAfter(page, step);
-      await pressButton(page, "Turn PreVote on");
-      await waitForText(page, "[role=status]", /cannot enable PreVote.* etcd 3\.4/);
-      await pressButton(page, "Turn PreVote off");
-      await reload(page);
-      expect(await page.getByLabel("Variant").inputValue()).toBe(livelock.variant);
-    });
-  });
+  test.for([0, 30])(
+    "returns to its release if PreVote is turned on and off after step %i",
+    async (step) => {
+      await withPage(await renderLivelock(), {}, async ({ page }) => {
+        await branchAfter(page, step);
+        await pressButton(page, "Turn PreVote on");
+        await waitForText(page, "[role=status]", /cannot enable PreVote.* etcd 3\.4/);
+        await pressButton(page, "Turn PreVote off");
+        await reload(page);
+        expect(await page.getByLabel("Variant").inputValue()).toBe(livelock.variant);
+      });
+    },
+  );
 });
 
 describe("smaller things", () => {

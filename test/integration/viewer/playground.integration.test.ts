@@ -194,7 +194,7 @@ describe("time runs", () => {
       const file = findCase("quiesce-ok.mjs");
       await withPage(await writePage(file), { hasMotion: true }, async ({ page }) => {
         await page.clock.runFor(2000);
-        await pressButton(page, "gets nodeDown about S3", "S2");
+        await pressButton(page, "receives nodeDown about S3", "S2");
         await pressKeys(page, "1c");
         await playUntil(page, /is elected/);
         await saveAndReplay(page, "--variant", file);
@@ -646,7 +646,7 @@ describe("the playground", () => {
       await writePage("etcd-3.6 --scenario reads"),
       { width: 390 },
       async ({ page }) => {
-        await pressButton(page, "gets a read", "mn-0");
+        await pressButton(page, "receives a read", "mn-0");
         await pressKeys(page, "d");
         await waitForText(page, ".row", /read index/);
         expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(390);

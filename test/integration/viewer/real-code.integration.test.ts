@@ -4,7 +4,12 @@ import { afterAll, expect, test } from "vitest";
 
 import type { SavedRun } from "#checker/real-code/failures/saved-run.ts";
 import { renderRunPage, renderTestPage } from "#checker/real-code/report/page.tsx";
-import { elect, ScriptedRun, scriptFullWindow, scriptLeaderless } from "#test/checker/real-code/scripted-run.ts";
+import {
+  elect,
+  ScriptedRun,
+  scriptFullWindow,
+  scriptLeaderless,
+} from "#test/checker/real-code/scripted-run.ts";
 import { searchToy } from "#test/checker/real-code/toy.ts";
 import { assertAccessible, assertInView, withPage } from "./assertions.ts";
 import { closeBrowser, pressKeys, readSelectedStep, waitForText } from "./browser.ts";
@@ -127,7 +132,11 @@ test("the explanation and the focus stay while its links are followed, and Back 
 });
 
 test("the chooser keeps the focus, and the title, the address and the view name one failure", async () => {
-  const runs = [scriptLostWrite(), scriptFullWindow(), { ...scriptLostWrite(), property: "NoPanic" as const }];
+  const runs = [
+    scriptLostWrite(),
+    scriptFullWindow(),
+    { ...scriptLostWrite(), property: "NoPanic" as const },
+  ];
   await withPage(await renderPage(...runs), {}, async ({ page }) => {
     async function assertShown(property: string, query: string): Promise<void> {
       await waitForText(page, "h1", new RegExp(property));
@@ -172,10 +181,15 @@ test.for([
   [740, 360],
 ] as const)("five members are readable on a phone of %i × %i", async ([width, height]) => {
   await withPage(await renderRunPage(scriptLeaderless()), { width, height }, async ({ page }) => {
-    const measure = async (selector: string) => (await page.locator(selector).first().boundingBox())!;
+    const measure = async (selector: string) =>
+      (await page.locator(selector).first().boundingBox())!;
     expect((await measure(".row > a")).width).toBeGreaterThan(200);
-    expect((await measure(".timeline")).height - (await measure(".lane-heads")).height).toBeGreaterThan(240);
-    expect((await measure(".adapter-note")).height, "the note fits into two lines").toBeLessThan(45);
+    expect(
+      (await measure(".timeline")).height - (await measure(".lane-heads")).height,
+    ).toBeGreaterThan(240);
+    expect((await measure(".adapter-note")).height, "the note fits into two lines").toBeLessThan(
+      45,
+    );
     expect(await page.evaluate("document.documentElement.scrollWidth")).toBe(width);
 
     await page.keyboard.press("End");

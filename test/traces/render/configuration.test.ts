@@ -10,6 +10,6 @@ test("puts a scenario's switches into words, and omits those that are off", () =
   const trace = example as unknown as Trace;
   const scenarioSettings = { ...trace.scenarioSettings, sparesLeaders: true } as const;
   const text = JSON.stringify(describeTraceConfiguration({ ...trace, scenarioSettings }));
-  expect(text).toContain("no fault strikes a connected leader or candidate");
+  expect(text).toContain("no fault hits a connected leader or candidate");
   expect(text).not.toMatch(/sparesLeaders|one entry per append/);
 });

@@ -16,13 +16,15 @@ import type { TracedTransition } from "./transition.ts";
 export function deriveLogChanges(transition: TracedTransition): TimelineEvent[] {
   const { member, action, before, after } = transition;
   if (isEqual(before.log, after.log)) return [];
-  // A compaction has already been told, as the input of its step.
+  // The input of a compaction step already describes it.
   const isCompaction = action.kind === "compact";
   const snapshotEnd = after.log.base.last;
 
   const events: TimelineEvent[] = [];
-  if (snapshotEnd > before.log.base.last && !isCompaction)
-    events.push({ kind: "snapshot", member, index: snapshotEnd });
+  if (snapshotEnd > before.log.base.last && !isCompaction) {
+    const kind = isOwnSnapshot(transition) ? "compact" : "snapshot";
+    events.push({ kind, member, index: snapshotEnd });
+  }
   events.push(...deriveLostEntries(transition));
   const oldEnd = Math.max(before.index, snapshotEnd);
   if (after.index > oldEnd)
@@ -31,6 +33,13 @@ export function deriveLogChanges(transition: TracedTransition): TimelineEvent[] 
   // The log has changed in some other way, such as by losing a membership change but not its entry.
   if (events.length === 0 && !isCompaction) return [{ kind: "rewritten", member }];
   return events;
+}
+
+/** A module may take a snapshot during any step, for example when its commit index advances. */
+function isOwnSnapshot({ before, after, message }: TracedTransition): boolean {
+  if (message === undefined || message.type === "MsgApp") return true;
+  const { last, term } = after.log.base;
+  return message.type !== "MsgSnap" && findTerm(before, last) === term;
 }
 
 function deriveLostEntries(transition: TracedTransition): TimelineEvent[] {

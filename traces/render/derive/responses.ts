@@ -1,9 +1,9 @@
 /**
- * Derives how a member answers a message, and why: "rejects a (already voted for c)", "ignores a (lease)".
+ * Derives how a member replies to a message, and why: "rejects a (already voted for c)", "ignores a (old term)".
  *
- * A trace records the answer but not the reason, so we infer it from the member's state by etcd's rules.
- * If a module has decided, it may have reasons of its own, even for the answer that etcd would have given.
- * Such a step is not given one of etcd's.
+ * A trace records the reply but not the reason, so we infer it from the member's state by etcd's rules.
+ * If a variant module made the decision, it may have had another reason, even for the same reply. We then
+ * give no reason.
  */
 
 import { isLeaderMessageType, type VoteRejectionReason } from "#traces/format/election-events.ts";
@@ -26,7 +26,7 @@ export function deriveResponse(
   return [deriveVote(transition, message, electionTick, isRefusedByBase(transition, hasModule))];
 }
 
-/** For a message other than a vote request, only a refusal is worth telling. */
+/** For a message other than a vote request, only a refusal is worth mentioning. */
 function deriveRefusal(
   { member, before, sent, differs }: TracedTransition,
   { type, from, term = 0, logTerm = 0, index = 0 }: TraceMessage,
@@ -70,9 +70,9 @@ function deriveVote(
     return { kind: "granted", ...vote, isUnrecorded };
   }
 
-  // The member may have decided to answer, and be waiting for its stalled disk.
+  // The member may have decided to reply, and be waiting for its stalled disk.
   if (after.disk && after.disk.status !== "idle")
-    return { kind: "note", member, text: `does not answer ${candidate}'s request for a vote` };
+    return { kind: "note", member, text: `does not reply to ${candidate}'s request for a vote` };
   if (!knowsReason) return { kind: "ignored", ...vote };
   if (term < before.term) return { kind: "ignoredLowerTerm", ...vote };
 

@@ -24,7 +24,7 @@ export class ElectionRecord {
   readonly #grants = new Set<string>();
   readonly #transferCampaigns = new Set<string>();
 
-  /** The initial states are taken at their word. */
+  /** We trust the leaders and votes of the initial states, since no step shows how they arose. */
   constructor({ members }: Trace["initial"]) {
     for (const [name, { role, term, lead, votes }] of Object.entries(members)) {
       if (lead !== null) this.#wins.add(keyOfCampaign(lead, term));
@@ -76,26 +76,26 @@ export function deriveStepDown(
     return [{ kind: "lostQuorum", member, term }];
   const by = message !== undefined && (message.term ?? 0) > term ? message : null;
   const stepDown = { kind: "deposed", member, term, by, newTerm: after.term } as const;
-  const successor = by && findSuccessor(transition, by, record);
+  const successor = by && findTransferee(transition, by, record);
   return [successor === null ? stepDown : { ...stepDown, successor }];
 }
 
 /**
- * Returns the member to which a leader hands over, or null if the step-down is no handover. A pending
- * transfer is not enough, because a rival may campaign meanwhile. The chosen member must have begun the new
+ * Returns the transferee, or null if the step-down is not part of a leadership transfer. A pending
+ * transfer is not enough, because another member may campaign meanwhile. The transferee must have begun the new
  * term at the leader's request, and the leader must hear of it from that member or from a follower's reply.
  */
-function findSuccessor(
+function findTransferee(
   { before, after }: TracedTransition,
   message: TraceMessage,
   record: ElectionRecord,
 ): string | null {
-  const chosen = before.leadTransferee;
-  if (chosen === null || !record.hasCampaignedByTransfer(chosen, after.term)) return null;
-  return message.from === chosen || message.type === "MsgAppResp" ? chosen : null;
+  const transferee = before.leadTransferee;
+  if (transferee === null || !record.hasCampaignedByTransfer(transferee, after.term)) return null;
+  return message.from === transferee || message.type === "MsgAppResp" ? transferee : null;
 }
 
-/** Derives that a leader no longer waits for the member that it has chosen to succeed it. */
+/** Derives that a leader aborts its leadership transfer. */
 export function deriveAbandonedTransfer(transition: TracedTransition): TimelineEvent[] {
   const { member, action, before, after, differs = [] } = transition;
   const to = before.leadTransferee;
@@ -106,7 +106,7 @@ export function deriveAbandonedTransfer(transition: TracedTransition): TimelineE
   return [{ kind: "abandonedTransfer", member, to, isTimeout }];
 }
 
-/** Derives that a member requests pre-votes, campaigns or wins. A sole voter does several in one step. */
+/** Derives that a member requests pre-votes, campaigns or wins. In a single-voter cluster, it does several in one step. */
 export function deriveCampaign(
   transition: TracedTransition,
   record: ElectionRecord,
@@ -174,9 +174,9 @@ export function deriveLeader(
   if (lead === before.lead && term === before.term) return [];
 
   if (lead === null) {
-    // It goes without saying that a member has no leader after it steps down or is asked for its vote.
-    const isWorthTelling = before.role === "follower" && !isVoteRequest(message);
-    return isWorthTelling ? [{ kind: "follows", member, lead, term }] : [];
+    // A member always loses its leader when it steps down or receives a vote request, so we do not mention that.
+    const isWorthMentioning = before.role === "follower" && !isVoteRequest(message);
+    return isWorthMentioning ? [{ kind: "follows", member, lead, term }] : [];
   }
   const isLeader = record.hasWon(lead, term) || (message && isLeaderMessageType(message.type));
   return [{ kind: isLeader ? "follows" : "falseLead", member, lead, term }];

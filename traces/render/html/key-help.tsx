@@ -1,4 +1,4 @@
-/** The list of a page's keys, which "?" opens. */
+/** Renders the list of a page's keyboard shortcuts, which the key "?" opens. */
 
 import type { ComponentChildren } from "preact";
 import { useRef } from "preact/hooks";

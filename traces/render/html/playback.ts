@@ -67,7 +67,7 @@ export function usePlayback(
   const pause = (): void => setHead({ ...head, previous: head.step, goal: null });
 
   function play(goal: Goal): void {
-    // A counterexample opens at its violation, so the reader has not yet seen how it came about.
+    // A counterexample opens at its violation, so the reader has not yet seen what led to it.
     const isUnseen = !isLive && !hasPressedPlay.current;
     const startsOver = isUnseen && head.step >= (timeline.violation?.step ?? last);
     hasPressedPlay.current = true;

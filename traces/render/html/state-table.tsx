@@ -43,7 +43,9 @@ export function MemberStates(props: SelectedSteps) {
   const { timeline, lastStep } = props;
   const states = getStatesAfter(timeline, lastStep);
   const knownFields = Object.entries(mainFields).filter(([, format]) =>
-    formatCells(timeline, format, lastStep).some((text) => ![unknown, notApplicable].includes(text)),
+    formatCells(timeline, format, lastStep).some(
+      (text) => ![unknown, notApplicable].includes(text),
+    ),
   );
   const otherFields = listOtherFields([...states.values()]);
   return (
@@ -115,7 +117,11 @@ function formatField(value: unknown): string {
 }
 
 /** Formats a field of each member after the step with this index. */
-const formatCells = (timeline: ExecutionTimeline, format: FieldFormatter, index: number): string[] =>
+const formatCells = (
+  timeline: ExecutionTimeline,
+  format: FieldFormatter,
+  index: number,
+): string[] =>
   timeline.members.map(({ name }) => {
     const state = getStatesAfter(timeline, index).get(name) ?? {};
     return format(state, readTimers(timeline, index, name), name);
@@ -148,7 +154,10 @@ function StateTable({ fields, ...steps }: SelectedSteps & { readonly fields: Lab
   );
 }
 
-function renderCells([label, format]: LabeledField, { timeline, firstStep, lastStep }: SelectedSteps) {
+function renderCells(
+  [label, format]: LabeledField,
+  { timeline, firstStep, lastStep }: SelectedSteps,
+) {
   const states = [...getStatesAfter(timeline, lastStep).values()];
   const oldTexts = formatCells(timeline, format, firstStep - 1);
   return formatCells(timeline, format, lastStep).map((text, i) => {

@@ -1,4 +1,12 @@
-/** Says why a step is a violation, and shows the members' views of the membership. */
+/**
+ * Renders the red box that explains a violation. Each fact links to the step that made it true:
+ *
+ *     ElectionSafety
+ *     Step 4     n2 leads term 1.
+ *     Step 14    n3 leads term 1.
+ *
+ * For a cluster that is stuck, the box has the final state of each member, and the faults that led there.
+ */
 
 import { intersection, upperFirst } from "es-toolkit";
 

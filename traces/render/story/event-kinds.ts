@@ -3,7 +3,7 @@
  *
  *     a campaigns, and is elected by b      { kind: "elected", member: "a", term: 2 }
  *
- * A sentence can tell several things. The kind is the first of `traceEventKinds` that is among them.
+ * A sentence can describe several things. The kind is the first of `traceEventKinds` that is among them.
  */
 
 import { minBy } from "es-toolkit";
@@ -18,7 +18,7 @@ export interface EventSubject {
   readonly term: number;
 }
 
-/** @param steps - The steps that the event tells. */
+/** @param steps - The steps that the event includes. */
 export function classifyEvent(steps: readonly TimelineStep[]): EventSubject {
   const subjects = steps.flatMap(({ events, member, after }) =>
     ["other" as const, ...events.map(toKind)].map((kind) => ({
@@ -31,7 +31,7 @@ export function classifyEvent(steps: readonly TimelineStep[]): EventSubject {
 }
 
 function toKind(event: TimelineEvent): TraceEventKind {
-  // Only a leader that another member's message surprises is deposed.
+  // In a trace file, "deposed" means forced to step down by a higher term. Any other step-down is "resigned".
   if (event.kind === "deposed" && (event.by === null || event.successor !== undefined))
     return "resigned";
   return kinds[event.kind];

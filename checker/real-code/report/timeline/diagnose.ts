@@ -117,7 +117,9 @@ function describeVoteRequirement(
   const groups = [voters, outgoing].filter((group) => group.length > 0);
   const countMajority = (group: readonly number[]) => Math.floor(group.length / 2) + 1;
   const listDown = (group: readonly number[]) => group.filter((id) => !running.has(id));
-  const hasQuorum = groups.every((group) => group.length - listDown(group).length >= countMajority(group));
+  const hasQuorum = groups.every(
+    (group) => group.length - listDown(group).length >= countMajority(group),
+  );
   if (hasQuorum && !candidate) return undefined;
 
   const requirements = groups.map((group) => {

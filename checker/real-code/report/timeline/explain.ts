@@ -77,7 +77,8 @@ function placeFact(
   const member = labelMember(id);
   const state = step.after.get(member)!;
   // While the member has the same log, the page marks the entry there, and needs no extra row for it.
-  const isShownBy = ({ log, commit }: PartialMemberState) => isEqual(log, state.log) && commit === state.commit;
+  const isShownBy = ({ log, commit }: PartialMemberState) =>
+    isEqual(log, state.log) && commit === state.commit;
   return { ...fact, member, step, state, isShownBy };
 }
 
@@ -149,8 +150,7 @@ function findFirstValue(
 ): (StepFact & { readonly value: number })[] {
   for (const step of steps) {
     const value = select(step);
-    if (value !== undefined)
-      return [{ step, value, text: `${verb} ${labelValue(value)}` }];
+    if (value !== undefined) return [{ step, value, text: `${verb} ${labelValue(value)}` }];
   }
   return [];
 }

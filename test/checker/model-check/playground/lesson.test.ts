@@ -23,7 +23,10 @@ extendedTest.for([
   [2, /^S[23] won term 2 after 1.\d s/],
   [3, /^The vote split: S2 and S3 both campaigned in term 2, .* won term 3/],
   [4, /^A minority \(S1 and S2\) held entry 2, and it was overwritten .* Nobody had committed/],
-  [5, /deposed 3 leaders .* 3 of its campaigns .* 12.8 s and 9 election rounds.* none of its/],
+  [
+    5,
+    /forced 3 leaders to step down .* 3 of its campaigns .* 12.8 s and 9 election rounds.* none of its/,
+  ],
   [
     6,
     /^No, it is not safe\. A majority \(S1, S2 and S3\) held entry 2, and it was overwritten .* committed it\.$/,

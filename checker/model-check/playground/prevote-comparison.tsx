@@ -1,4 +1,9 @@
-/** Runs on from a branch many times, with and without PreVote, and compares the recovery times. */
+/**
+ * Compares how long a cluster takes to get a stable leader with and without PreVote.
+ *
+ * One run proves little, because election timeouts are random. So we continue the reader's branch 100 times
+ * in each variant, with the same seeds, and plot both distributions. The reader can then play the slowest run.
+ */
 
 import { compact, delay, differenceBy, sortBy } from "es-toolkit";
 import { useLayoutEffect, useState } from "preact/hooks";
@@ -20,7 +25,7 @@ interface Run {
   readonly violated: string | undefined;
 }
 
-interface SpreadProps {
+interface PreVoteComparisonProps {
   readonly start: Position;
   /** Shows the run with this seed. */
   readonly onPick: (start: Position, seed: number) => void;
@@ -59,10 +64,11 @@ function describeRuns(runs: readonly Run[]): string {
   const quantiles = Object.entries(ranks)
     .filter(([, rank]) => rank <= times.length)
     .map(([name, rank]) => `${name} ${formatTime(times[rank - 1]!)}`);
-  const spread = times[runCount - 1] === 0 ? "a leader is stable at once" : quantiles.join(", ");
+  const distribution =
+    times[runCount - 1] === 0 ? "a leader is stable at once" : quantiles.join(", ");
   const unsafe = runs.filter(({ violated }) => violated !== undefined);
   return compact([
-    times.length > 0 && `${spread}. `,
+    times.length > 0 && `${distribution}. `,
     times.length < runCount &&
       `${runCount - times.length} of ${runCount} runs end without a stable leader. `,
     unsafe.length > 0 && `An invariant is violated in ${unsafe.length} of ${runCount} runs. `,
@@ -81,13 +87,13 @@ interface Sample {
 
 /** Samples the runs from a position, and then those with PreVote switched. */
 async function sampleBoth(start: Position): Promise<[Sample, Sample]> {
-  const own = { from: start, runs: await sampleRuns(start.branch) };
+  const current = { from: start, runs: await sampleRuns(start.branch) };
   const switched = moveAtEnd(start, ...choosePreVoteMove(start.branch));
-  return [own, { from: switched, runs: await sampleRuns(switched.branch) }];
+  return [current, { from: switched, runs: await sampleRuns(switched.branch) }];
 }
 
-/** Samples in the background whenever `start` changes, and then calls `onDone` with its own sample. */
-function useSamples(start: Position, onDone: (own: Sample) => void) {
+/** Samples in the background whenever `start` changes, and then calls `onDone` with the runs of the current variant. */
+function useSamples(start: Position, onDone: (current: Sample) => void) {
   const [result, setResult] = useState({ samples: [] as Sample[], status: "" });
   useLayoutEffect(() => {
     let isCurrent = true;
@@ -108,7 +114,7 @@ function useSamples(start: Position, onDone: (own: Sample) => void) {
   return result;
 }
 
-export function Spread({ start, isRequested, onPick, onClose }: SpreadProps) {
+export function PreVoteComparison({ start, isRequested, onPick, onClose }: PreVoteComparisonProps) {
   const { samples, status } = useSamples(start, ({ runs }) => {
     if (!isRequested) return;
     const example = findExample(runs);
@@ -122,7 +128,7 @@ export function Spread({ start, isRequested, onPick, onClose }: SpreadProps) {
       <p
         title={`A leader is stable once all in its reach have followed it for ${followedTimeouts} election timeouts, or it has kept a quorum for ${quorumTimeouts}.`}
       >
-        {`Time to a stable leader in a sample of ${runCount} random runs each, with instant messages and no new fault, for up to ${horizonTimeouts} election timeouts. ${status}`}
+        {`Time to a stable leader in a sample of ${runCount} random runs each, with zero message delay and no new fault, for up to ${horizonTimeouts} election timeouts. ${status}`}
         {isRequested && <button onClick={onClose}>Close</button>}
       </p>
       {samples.map(({ from, runs }, i) => {
