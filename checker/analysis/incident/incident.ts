@@ -1,13 +1,14 @@
 /**
- * Explains why a cluster had no leader. It explains elections, and nothing else.
+ * Explains why an etcd cluster had no leader, from its logs. The work is divided among these folders:
  *
- *     explain/        logs → outages and their causes, and a trace that prints the same lines
- *     mitigations/       trace → checks of what would have helped
- *     wording/        both → the report, in which each statement cites its lines
- *     report/         the report → index.html, and the files that it links to
+ *     explain/        finds the outages and their causes in the log lines
+ *     reproduction/   searches the model for a trace that prints the same lines
+ *     mitigations/    checks, from the start of that trace, which changes would have helped
+ *     wording/        turns those results into a report, in which each statement cites its lines
+ *     report/         renders the report as HTML
  *
- * `explainIncident` takes a second or two. `compareMitigations` can take a minute, so a caller should show
- * the explanation first.
+ * `explainIncident` takes a second or two. `compareMitigations` can take a minute, so a caller should
+ * show the explanation first.
  */
 
 import type { OverallVerdict } from "#checker/verdict/decide.ts";

@@ -1,4 +1,8 @@
-/** Defines the report of `quorate incident`. `--json` prints it, and the terminal and the HTML report show it. */
+/**
+ * Defines the report of `quorate incident`, which `--json` prints and the terminal and the HTML report
+ * show. Its fields are a public format, so some keep older names: `remedies` are the mitigations,
+ * `story` has the phases of the outage, and `circumstances` is its context.
+ */
 
 import Type, { type TSchema } from "typebox";
 

@@ -1,4 +1,7 @@
-/** Defines what `incident` computes. The steps, the wording and the report all share these types. */
+/**
+ * Defines the results that the steps in incident.ts pass on: the report itself, the analysis and the
+ * trace behind it, and the mitigations that were checked, such as "enable PreVote".
+ */
 
 import type { Result } from "#checker/model-check/check/result.ts";
 import type { RecoveryTimeEstimate } from "#checker/core/findings/recovery-estimate.ts";
@@ -26,7 +29,7 @@ export interface Mitigation {
 
 export interface CheckedMitigation extends Mitigation {
   readonly stableLeader: Result;
-  /** These are checked only for some mitigations. */
+  /** This and the following results are missing where check-mitigations.ts does not ask for them. */
   readonly rounds: Result | undefined;
   readonly safety: readonly Result[];
   readonly slowest: Result | undefined;

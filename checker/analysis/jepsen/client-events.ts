@@ -1,4 +1,10 @@
-/** Parses the three notations of a Jepsen history into events: EDN, JSON and the text log. */
+/**
+ * Parses the three notations of a Jepsen history into events. These lines are the same event:
+ *
+ *     {:process 0, :type :invoke, :f :write, :value 3}               EDN
+ *     {"process": 0, "type": "invoke", "f": "write", "value": 3}     JSON
+ *     0  :invoke  :write  3                                          the text log
+ */
 
 import { stripColors } from "#traces/files/rows.ts";
 import { ClientHistoryError, ValueReader, parseEdnValue, type Notation } from "./edn.ts";

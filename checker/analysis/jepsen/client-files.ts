@@ -1,4 +1,8 @@
-/** Tells client histories from other files by their content, and reads them. */
+/**
+ * Finds the client histories among a user's files, and reads them. Users often pass the whole folder of
+ * a Jepsen run, which holds logs, plots, and one history in several copies: history.edn, history.txt
+ * and jepsen.log. So we classify files by their content, and check only the most exact copy.
+ */
 
 import { statSync } from "node:fs";
 import { basename, dirname, resolve } from "node:path";

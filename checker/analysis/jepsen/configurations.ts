@@ -35,7 +35,10 @@ export interface Configuration {
   readonly usedCount: number;
   /** The state before the last operation, if that was indeterminate. */
   readonly stateBefore: string | null;
-  /** The configuration in which the wildcard was placed, if it has been. */
+  /**
+   * The configuration in which the wildcard (see possible-states.ts) was placed, or null if it has not
+   * been.
+   */
   readonly atWildcard: Configuration | null;
 }
 

@@ -1,2 +1,5 @@
-/** Stands apart from schema.ts, so that `validate` can start without the library of schemas. */
+/**
+ * The values of `--data-type`. They are not in schema.ts, so that the command line can start without
+ * loading the schema library.
+ */
 export const dataTypeNames = ["register", "versioned-register", "kv"] as const;

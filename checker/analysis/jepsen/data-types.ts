@@ -26,7 +26,7 @@ type Operations = readonly ClientOperation[];
 
 export type StateTest = (state: string) => boolean;
 
-/** What can become of a state. */
+/** Whether a later read can still see a state. The search merges the states that none can see. */
 export type Readability =
   /** A read may yet see it. */
   | "readable"
@@ -166,8 +166,8 @@ function createKvHints(operations: Operations): SearchHints {
 }
 
 /**
- * Finds the unplaced get that completes first, and its rivals: the operations that may be placed up to and
- * including it. Those are the pending ones, and the gets and puts that are invoked before it completes.
+ * Finds the unplaced get that completes first, and the candidates that may be placed up to and
+ * including it: the pending operations, and the gets and puts that are invoked before it completes.
  *
  * @param firstUnstarted - The index in `getsAndPuts` of the first that is neither placed nor pending.
  */

@@ -1,6 +1,8 @@
 /**
- * Reads the values of a history from EDN or JSON. A general parser would round numbers, drop a
- * repeated field and lose the line numbers, any of which can hide or invent a violation.
+ * Reads the values of a history from EDN, which is Clojure's data notation, or from JSON. We do not use
+ * a general parser, because it would round large numbers, drop a repeated field and lose the line
+ * numbers. For example, if the values 9007199254740992 and 9007199254740993 became equal, a stale read
+ * could go unnoticed.
  */
 
 import { attempt } from "es-toolkit";

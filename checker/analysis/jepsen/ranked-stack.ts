@@ -1,3 +1,9 @@
+/**
+ * A priority queue for the linearizability search. It returns the element of the highest rank, and
+ * among equal ranks the one that was pushed last, which keeps the search depth-first. Ranks are nearby
+ * integers, so one stack per rank is faster than a heap.
+ */
+
 interface Link<Element> {
   readonly element: Element;
   readonly below: Link<Element> | undefined;

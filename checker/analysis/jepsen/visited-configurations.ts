@@ -1,4 +1,9 @@
-/** Remembers the configurations that a search has visited, for rule 4 of configurations.ts. */
+/**
+ * Remembers the configurations that a search has visited, so that it can skip those that offer nothing
+ * new (rule 4 in configurations.ts). For example, suppose that we reached the value 3 without using any
+ * timed-out write. Reaching 3 with the same pending operations, but with one such write used up, cannot
+ * lead any further.
+ */
 
 import { mixHash } from "#checker/core/explore/row-table.ts";
 import type { Configuration } from "./configurations.ts";

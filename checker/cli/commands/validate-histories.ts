@@ -1,4 +1,7 @@
-/** `quorate validate` on client histories: checks their linearizability and reports on each. */
+/**
+ * Runs `quorate validate` on Jepsen histories. It checks the linearizability of each and prints its
+ * result at once. A malformed history does not stop the others: its error is reported at the end.
+ */
 
 import { basename, join } from "node:path";
 

@@ -1,4 +1,8 @@
-/** `quorate validate` on files that may be logs of etcd: checks their invariants, and any histories among them. */
+/**
+ * Runs `quorate validate` on files that may be etcd's logs. The folder of a Jepsen run has both logs
+ * and a client history, so this sorts the files first. It checks the invariants of the logs, and passes
+ * the histories to validate-histories.ts.
+ */
 
 import { formatValidationReport } from "#checker/cli/output/validation-report.ts";
 import { isUnreadByInvariants } from "#checker/analysis/incident/invariants/unread-lines.ts";
@@ -68,7 +72,10 @@ export async function validateMixedFiles(
 
 const flagsOfReplay = ["--quiet", "--max-seconds", "--max-memory"];
 
-/** Someone who asks to validate traces means `replay`, unless an option is one that only `validate` has. */
+/**
+ * Tests whether the user ran `validate` on traces, in which case we replay them. An option that only
+ * `validate` has rules that out.
+ */
 function isRequestToReplay(files: readonly ClassifiedFile[], flags: readonly string[]): boolean {
   const areTraces = files.length > 0 && files.every(({ isTrace }) => isTrace);
   return areTraces && flags.every((flag) => flagsOfReplay.includes(flag));
@@ -95,7 +102,10 @@ async function sortFiles(
   };
 }
 
-/** Such a file is only skipped if it was found in a directory, beside something that can be checked. */
+/**
+ * Refuses a file in a known but unsupported format. It is merely skipped if it was found in a directory
+ * that also has something to check.
+ */
 function rejectUnsupportedFiles({ nonLogs, hasLogs, hasHistories }: SortedFiles): void {
   const hasNothingElse = !hasLogs && !hasHistories;
   for (const { name, otherFormat, isNamed } of nonLogs)

@@ -16,8 +16,8 @@ import { validateClientHistories } from "./validate-histories.ts";
 import type { ValidateLogsCommandOptions } from "./validate-logs.ts";
 
 /**
- * Each phase of a history's check usually ends within a tenth of a second, before the work of V8's slow optimizing
- * compiler has paid off. These thresholds leave it to longer phases. Higher ones would slow a hard search.
+ * V8 flags that delay its optimizing compiler. Most phases of a check end within a tenth of a second,
+ * before optimizing them would pay off. Higher thresholds would slow down a hard search.
  */
 const lateOptimization = "--invocation-count-for-turbofan=150000 --invocation-count-for-osr=30000";
 

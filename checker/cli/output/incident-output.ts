@@ -1,5 +1,6 @@
 /**
- * Lays out the screen of `incident`, in two parts. The first is printed before the mitigations are checked:
+ * Formats the terminal output of `incident`. It has two parts, so that the user can read the
+ * explanation while the slower checks of the mitigations run:
  *
  *     etcd 3.1.4: no stable leader for 13 s after mn-1 rejoined
  *     Not explained, Missing, Cause, Warning, Fix, What happened, the last lines, all outages
@@ -33,7 +34,7 @@ import { terminalColors } from "./terminal.ts";
 
 type Lines = readonly string[];
 
-/** @param hasPage - Whether the report is saved as a page, to which the screen can point. */
+/** @param hasPage - Whether the report is also saved as HTML, to which this output can refer. */
 export function formatExplanation(report: IncidentReport, hasPage = false): string {
   const { title, files, unexplained, gaps, warnings, fixes, steps, lastFacts } = report;
   const citeAll = (statements: readonly Statement[]) => statements.map((each) => cite(each, files));
@@ -83,7 +84,10 @@ export function formatModelResults(report: IncidentReport, hasPage = false): str
   ]);
 }
 
-/** An upgrade is planned, and not done at once, so its many steps need not crowd out the explanation. */
+/**
+ * Tests whether to print the steps only in the HTML report. An upgrade has many steps and is not
+ * urgent, so they should not crowd out the explanation.
+ */
 const leavesStepsToPage = ({ steps }: IncidentReport, hasPage: boolean): boolean =>
   hasPage && steps.some((step) => step.includes(upgradeGuideUrl));
 

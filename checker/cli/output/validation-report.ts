@@ -1,4 +1,7 @@
-/** Formats the text report of `quorate validate` on etcd's logs. */
+/**
+ * Formats the terminal output of `quorate validate` on etcd's logs: the verdict, each violation with
+ * the lines that prove it, and the list of invariants that were checked.
+ */
 
 import type { LogValidationReport } from "#traces/format/validation-report.ts";
 import { toPlainLine } from "#traces/util/escape.ts";

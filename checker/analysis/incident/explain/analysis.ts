@@ -70,7 +70,8 @@ export function analyzeLogs(history: LogHistory, options: AnalysisOptions = {}):
     throw new UsageError(
       `--outage ${options.outage}: the logs are too incomplete to list outages. Omit the option to see what is missing.`,
     );
-  // A gap must not make a long outage lose to a short one.
+  // Compare the outages at their full length. Otherwise, a long outage that a gap cuts short would lose
+  // to a short one.
   const chosen = selectOutage(kept, options.outage, logs);
   const outage = chosen && parts.get(chosen)!;
 
@@ -78,7 +79,8 @@ export function analyzeLogs(history: LogHistory, options: AnalysisOptions = {}):
   rejectContradictingTimers(options, settings);
   const differences = outage === null ? [] : findDifferences(outage.cause, outage, settings);
 
-  // A higher term does no harm where there is no leader to depose.
+  // A warning about a member with a higher term makes sense only if there may be a leader for it to
+  // disrupt.
   const mayHaveLeader = history.reset === null && !isFiltered && !apparent.some(leavesNoLeader);
   const pending = mayHaveLeader ? findPendingDisruptions(logs) : [];
   const longerStalls = chosen === null ? [] : findLongerStalls(chosen, apparent, logs);
@@ -95,7 +97,10 @@ export function analyzeLogs(history: LogHistory, options: AnalysisOptions = {}):
   };
 }
 
-/** The trouble of single members must not stand in for a worse outage of the cluster that a gap withholds. */
+/**
+ * Tests whether the worst outage is cluster-wide, but gaps leave only outages of single members
+ * certain. Reporting just those would suggest that the cluster stayed up, so we then report none.
+ */
 const wouldMislead = (
   certain: readonly ExplainedOutage[],
   apparent: readonly ExplainedOutage[],

@@ -1,13 +1,14 @@
 /**
- * Takes from an outage what a gap could refute. The missing line may have named a leader:
+ * Limits an outage to the part that missing log lines cannot refute. In this log, the truncated line
+ * may have named a leader:
  *
  *     10:41:08  c became candidate at term 3
  *     10:41:10  c became candidate at term 4
  *     10:41:11  raft.node: c elected lea
  *     10:41:30  c became candidate at term 5
  *
- * So this outage ends at 10:41:10, as if the logs did. A gap before it may hide how it began, and then
- * nothing is left of it, unless the leader itself has logged that it lost its office.
+ * So we report this outage only up to 10:41:10. A gap just before an outage may hide how it began. We
+ * then drop the whole outage, unless the leader itself logged that it stepped down.
  */
 
 import { isLeaderlessInterval, toClusterOutage } from "./cluster-outages.ts";
@@ -18,8 +19,8 @@ import { findBeginning, listFactsIn, maxQuietTimeouts, type Outage } from "./out
 import { explainOutage, type ExplainedOutage } from "./outages.ts";
 
 /**
- * If one forced step-down of a livelock is missing, the rest looks like another outage, with a cause of its own. So
- * two outages of the cluster count as one if little but a gap lies between them.
+ * Merges cluster-wide outages that are separated only by a gap. If the lines about one step-down of a
+ * livelock are missing, the rest would otherwise look like a second outage with a different cause.
  */
 export function joinAcrossGaps(outages: readonly ExplainedOutage[], logs: Logs): ExplainedOutage[] {
   const joined: ExplainedOutage[] = [];
@@ -51,7 +52,8 @@ export function keepCertainPart(
 ): ExplainedOutage | null {
   const gap = findNearbyGap(outage, logs);
   if (gap === undefined) return outage;
-  // A member's outage is told beside the cluster's only because it goes on, which is now in doubt.
+  // We report a member's outage in addition to the cluster's only if it lasted longer, and the gap
+  // makes that uncertain.
   if (
     !outage.isClusterWide &&
     all.some((each) => each.isClusterWide && each.facts.includes(outage.trigger))
@@ -62,14 +64,16 @@ export function keepCertainPart(
   const signs = facts.filter((fact) => members.includes(fact.member) && lacksLeader(fact));
   const last =
     signs.findLast(({ timeMs }) => trigger.timeMs <= timeMs && timeMs <= gap.startMs) ?? trigger;
-  // Any other cause is decided by what happens within a timeout.
+  // Unless the leader logged its step-down, we need the lines of one more election timeout to tell the
+  // cause.
   if (!beginsWithStepDown(outage) && last.timeMs < trigger.timeMs + timeoutMs) return null;
 
   const span = { first, trigger, last, formerLeader };
   const part = outage.isClusterWide
     ? toClusterOutage(span, logs)
     : { ...outage, ...span, facts: listFactsIn(span, logs) };
-  // The part must not pass for the trouble of a single member.
+  // Shortening can leave too few members to prove that the outage was cluster-wide. Then we drop it,
+  // because it would look like a problem of one member.
   const { isClusterWide } = outage;
   const keepsScope = part.isClusterWide === isClusterWide || isLeaderlessInterval(outage, logs);
   if (part.members.length === 0 || !keepsScope) return null;

@@ -1,8 +1,10 @@
 /**
- * Decides how an outage began. Each kind of cause carries the facts that prove it.
+ * Classifies how an outage began. For example, if the leader logs "stepped down to follower since
+ * quorum is not active", the cause is "leaderHeardNoQuorum". Each cause carries the facts that prove
+ * it.
  *
- * A leader that is killed, paused or cut off looks the same to its followers, so there is no kind for any
- * of those. The cause is then "timeout", and the reader can often tell more from the context.
+ * A leader that is killed, paused or partitioned looks the same to its followers. All three therefore
+ * get the cause "timeout", and evidence.ts looks for lines that tell them apart.
  */
 
 import { uniqBy } from "es-toolkit";
@@ -15,7 +17,7 @@ import { findCompletedTransfer, findSilentLossOfQuorum, type Outage } from "./ou
 
 export type Cause =
   | Disruption
-  /** `stop` is the request to stop that made the leader hand over, if there was one. */
+  /** `stop` is the request to stop that made the leader transfer its leadership, if there was one. */
   | { readonly kind: "handover"; readonly campaign: Fact; readonly stop: Fact | undefined }
   | { readonly kind: "unfinishedHandover"; readonly campaign: Fact }
   | { readonly kind: "noQuorum"; readonly downtimes: readonly Downtime[] }
@@ -48,8 +50,8 @@ function findPlannedTransfer(outage: Outage, logs: Logs): Cause | null {
 }
 
 /**
- * Looks for downtimes that leave no quorum half a timeout into the outage, before any election is due.
- * They must last as long again, since a connection that is closed and opened again takes no member away.
+ * Returns the cause "noQuorum" if too many voters were down from half a timeout after the trigger until
+ * a whole timeout after it. A shorter downtime does not count, because it may be only a reconnection.
  */
 function findLostQuorum(outage: Outage, logs: Logs): Cause | null {
   const earlier = findSilentLossOfQuorum(outage, logs);
@@ -67,7 +69,11 @@ function findLostQuorum(outage: Outage, logs: Logs): Cause | null {
   return leaveNoQuorum(members, startMs, logs) ? { kind: "noQuorum", downtimes } : null;
 }
 
-/** If the leader is among several members that lack one, its own loss of leadership says how that began. */
+/**
+ * Returns the leader's own step-down or restart, if the leader belongs to a minority that lacks a
+ * leader. That fact explains the outage better than the trigger, which may be a follower's later
+ * campaign.
+ */
 function findLossOfLeadership(outage: Outage): Fact | undefined {
   const { trigger, facts, formerLeader, members, isClusterWide } = outage;
   if (isClusterWide || members.length === 1) return undefined;

@@ -1,12 +1,13 @@
 /**
- * Chooses the outage to explain: one that goes on, or else the one that cost the most. Length alone does not
- * tell that. Here the second cost more, because the others served while c was cut off:
+ * Chooses which outage to explain: one that is still going on, or else the one that stopped the service
+ * for the longest time. That need not be the longest outage. Here we choose the second, because a and b
+ * kept serving while c was partitioned:
  *
  *     10:41:08  c had no leader for 12 s, and then followed a again, in the same term
  *     10:41:30  no stable leader for 1 s
  *
- * But if c is the only survivor of a power loss, its outage is all that the logs show of the cluster's. So a
- * member's outage counts like the cluster's, unless the logs show that the leader stayed at work.
+ * But if c is the only survivor of a power loss, its outage is all that the logs show of the cluster's.
+ * So a member's outage counts in full, unless the logs show that the leader kept working.
  */
 
 import { maxBy } from "es-toolkit";
@@ -26,7 +27,8 @@ export function chooseOutage(
   all: readonly ExplainedOutage[],
   logs: Logs,
 ): ExplainedOutage | undefined {
-  // A member that was cut off lacks a leader for longer than the cluster does, and would hide its outage.
+  // A partitioned leader can lack a leader for longer than the rest of the cluster does. Ignore such an
+  // outage of one member, so that we explain the cluster's outage within it.
   const ofMembers = all.filter(({ isClusterWide }) => !isClusterWide);
   const ofCluster = all.filter((outage) => outage.isClusterWide && isLossOfLeader(outage));
   const outages = all.filter(
@@ -54,7 +56,10 @@ function isQuickRestart(outage: Outage): boolean {
   return trigger.kind === "started" && keepsLeader && isBrief(outage);
 }
 
-/** Tests whether a member's outage contains the start of the cluster's, or is its late notice of that. */
+/**
+ * Tests whether a member's outage includes the start of the cluster's. A member that lost the same
+ * leader may notice that a few timeouts later.
+ */
 function includesStart(ofMember: Outage, ofCluster: Outage): boolean {
   const { trigger, last, formerLeader, timeoutMs } = ofMember;
   const isSameLoss =
@@ -88,7 +93,7 @@ function estimateCostMs(
 function estimateLengthMs(outage: ExplainedOutage, logs: Logs): number {
   const { cause, trigger, facts, timeoutMs } = outage;
   const loggedMs = measureLoggedMs(outage);
-  // A leadership transfer loses any near tie.
+  // A leadership transfer is planned, so we prefer an unplanned outage of about the same length.
   if (cause.kind === "handover") return loggedMs - timeoutMs / 2;
   if (beganWithTimeout(outage)) return loggedMs + timeoutMs;
 
@@ -117,9 +122,8 @@ function isEarlySign(ofMember: ExplainedOutage, ofCluster: Outage, logs: Logs): 
 /** Tests whether the logs show that the cluster's leader was still in charge at the end of a member's outage. */
 function keepsLeadership(outage: Outage, logs: Logs): boolean {
   const { trigger, last, formerLeader } = outage;
-  const known = selectFacts(sliceByTime(logs.facts, 0, trigger.timeMs), "elected", "follows").at(
-    -1,
-  );
+  const earlier = sliceByTime(logs.facts, 0, trigger.timeMs);
+  const known = selectFacts(earlier, "elected", "follows").at(-1);
   const [next] = selectFacts(sliceByTime(logs.facts, last.timeMs), "elected", "follows");
   const isSameLeadership = known
     ? next?.term === known.term
@@ -127,7 +131,8 @@ function keepsLeadership(outage: Outage, logs: Logs): boolean {
   if (isSameLeadership && next!.kind === "follows") return true;
   if (leaderOf(last) !== null) return false;
 
-  // The member was stopped before it found a leader. One that was at work has reported the lost member.
+  // The member's outage ended without a leader. The leader was still working if its own next line is an
+  // ordinary one, such as a report that it lost this member.
   const sign = findNextFactOfLeader(outage, logs);
   return sign !== undefined && !lacksLeader(sign) && !isKind(sign, "stalled");
 }

@@ -1,12 +1,16 @@
 /**
- * Finds the outages that begin when the cluster loses its leader. Either of these proves that:
+ * Finds the outages in which the whole cluster lost its leader. There are two kinds of proof.
  *
- *     a became follower at term 8        the leader says that it has stepped down, exited or restarted
+ * The leader logs that it stepped down, exited or restarted:
  *
- *     b became candidate at term 8       so many others say that they have no leader, or have exited or
- *     c became follower at term 8        died, that it can have no quorum
+ *     a became follower at term 8
  *
- * Such an outage ends with the next fact that names a leader.
+ * Or so many other members are down or have no leader that the leader cannot have a quorum:
+ *
+ *     b became candidate at term 8
+ *     c became follower at term 8
+ *
+ * The outage ends with the next fact that names a leader.
  */
 
 import { uniq, uniqBy } from "es-toolkit";
@@ -86,7 +90,8 @@ class LeaderScanner {
       return;
     }
 
-    // Old facts expire, so that a log that ends early cannot vote for an outage.
+    // Forget old losses. Otherwise, a member whose log ends during an election would count as
+    // leaderless forever.
     const quietMs = maxQuietTimeouts * this.#logs.timeoutMsOf(fact);
     this.#losses = [...this.#losses.filter(({ timeMs }) => timeMs >= fact.timeMs - quietMs), fact];
     const losers = [...this.#losses, ...this.#listGone(fact.timeMs, quietMs)].map(
@@ -94,43 +99,56 @@ class LeaderScanner {
     );
     if (!stepsDown && !leaveNoQuorum(losers, fact.timeMs, this.#logs)) return;
 
-    // Earlier campaigns have disturbed nobody if the leader was still at work, to hand over or to be deposed.
+    // Decide where the outage begins. If the leader could still transfer its leadership or receive a
+    // reply, then the campaigns before that did not interrupt its service.
     const transfer = this.#losses.findLast(
       (loss) => loss.kind === "campaign" && loss.by === "transfer",
     );
-    const first = fact.kind === "deposed" && fact.isReply ? fact : (transfer ?? this.#losses[0]!);
+    const isForcedByReply = fact.kind === "deposed" && fact.isReply;
+    const first = isForcedByReply ? fact : (transfer ?? this.#losses[0]!);
     const formerLeader = stepsDown ? fact.member : this.#leader;
     this.#open = { first, trigger: fact, last: fact, formerLeader };
   }
 
-  /** A downtime counts only if it lasts, because a leader stays in charge if the member is back before it steps down. */
+  /**
+   * Lists the members that count as down for the leader's quorum. A member must stay down for
+   * `quietMs`, because a leader survives if the member returns before the next quorum check.
+   */
   #listGone(timeMs: number, quietMs: number): { readonly member: string }[] {
     const logs = this.#logs;
     const exits = listExits(logs.downtimes, timeMs, timeMs + quietMs).filter(
       (exit) => !mayHaveReturned(exit, this.#leader, logs),
     );
-    // A dead leader has no office to stay in.
+    // If the leader has crashed, there is no quorum check to survive, so even a short crash of another
+    // member counts.
     const crashes = listCrashes(timeMs, timeMs, logs);
     const isLeaderDead = crashes.some(({ member }) => member === this.#leader);
     return [...exits, ...(isLeaderDead ? crashes : listCrashes(timeMs, timeMs + quietMs, logs))];
   }
 
-  /** A leader that was cut off or paused steps down late, when its successor is already in charge. */
+  /**
+   * Tests whether the current leader stops leading. A partitioned or paused leader steps down after its
+   * successor was elected, and that must not begin a new outage.
+   */
   #isStepDown(fact: Fact): boolean {
     if (fact.kind === "deposed") return fact.oldTerm >= this.#term;
     if (fact.kind === "lostQuorum") return fact.term >= this.#term;
     return isKind(fact, "exited", "failed", "started") && fact.member === this.#leader;
   }
 
-  /** A member that is late to hear of the leader's own term has lost nothing. */
+  /**
+   * Tests whether a member has lost the current leader. Merely catching up with that leader's term does
+   * not count.
+   */
   #isLoss(fact: Fact): boolean {
     return isKind(fact, "enteredTerm", "deposed") ? fact.term > this.#term : lacksLeader(fact);
   }
 }
 
 /**
- * A member's next log may be missing, and a peer that is cut off would not notice its return. So its exit
- * counts only if its own next start or the leader's log bears out that it stayed away, or the leader is gone too.
+ * Tests whether a member may have restarted after an exit, with its next log missing. We trust that it
+ * stayed down only if its own next start is logged, the leader would have logged its return, or the
+ * leader was lost too.
  */
 function mayHaveReturned(exit: Fact, leader: string | null, logs: Logs): boolean {
   const isBorneOut = sliceByTime(logs.facts, exit.timeMs).some(
@@ -150,8 +168,9 @@ function mayHaveReturned(exit: Fact, leader: string | null, logs: Logs): boolean
 }
 
 /**
- * A leader that resumes after a pause logs no election. So if it has not stepped down, and its log goes on
- * long after the last campaign, the cluster is not shown to be down at the end. Only the campaigners were.
+ * Tests whether an outage that seems to last until the logs end may be over. A leader that resumes
+ * after a pause logs no election. If it never steps down, and keeps logging long after the last
+ * campaign, it may be leading again.
  */
 function mayHaveResumed({ first, last, formerLeader }: Span, logs: Logs): boolean {
   if (formerLeader === null || leaderOf(last) !== null) return false;
@@ -163,7 +182,10 @@ function mayHaveResumed({ first, last, formerLeader }: Span, logs: Logs): boolea
   );
 }
 
-/** A leader that a reply deposes before it is stable has not ended the outage. */
+/**
+ * Merges the spans of a livelock into one. If a reply forces a new leader to step down before it is
+ * stable, its election did not end the outage.
+ */
 function mergeLoops(spans: readonly Span[], logs: Logs): Span[] {
   const merged: Span[] = [];
   for (const [i, span] of spans.entries()) {
@@ -175,16 +197,20 @@ function mergeLoops(spans: readonly Span[], logs: Logs): Span[] {
 
 function continuesLoop({ trigger }: Span, previous: Span, logs: Logs): boolean {
   if (trigger.kind !== "deposed" || !trigger.isReply) return false;
-  // A leadership transfer that has succeeded is not to blame for what happens to the successor.
+  // A completed leadership transfer is an outage of its own. It did not cause the new leader's
+  // step-down.
   if (findCompletedTransfer(previous, logs) !== null) return false;
-  // Nor is the earlier outage to blame for what a member does after it is stopped or started.
+  // A stop or a start between the two spans is a new cause.
   const meanwhile = sliceByTime(logs.facts, previous.last.timeMs, trigger.timeMs);
   if (meanwhile.some((fact) => isKind(fact, "stopped", "failed", "started"))) return false;
   if (mayHaveRestarted(trigger.from, previous, meanwhile, logs)) return false;
   return trigger.timeMs - previous.last.timeMs < outageEndTimeouts * logs.timeoutMsOf(trigger);
 }
 
-/** Without a member's own lines, the others must have heard from it in the outage, and not lost it since. */
+/**
+ * Tests whether a member whose own lines are missing may have restarted since an outage. We rule that
+ * out only if its peers heard from it during the outage, and have not lost contact since.
+ */
 function mayHaveRestarted(
   member: string,
   outage: Span,
@@ -213,7 +239,10 @@ export function toClusterOutage(span: Span, logs: Logs): Outage {
   };
 }
 
-/** A term has one leader, so nobody leads between that one's step-down and the win of the next term. */
+/**
+ * Tests whether a span runs from a leader's step-down to the election of the very next term. A term has
+ * only one leader, so the whole cluster had none in between, even if some logs are missing.
+ */
 export const isLeaderlessInterval = (span: Span, logs: Logs): boolean =>
   span.last.kind === "elected" && span.last.term - 1 === findEndedTerm(span, logs);
 

@@ -1,11 +1,12 @@
 /**
- * Finds the *crashes*: the downtimes that no exit announced, but that a member's own log bears out.
+ * Finds the members that crashed or were killed, and so logged no exit.
  *
  *     b.log   10:41:07  failed to read a1 on stream Message (… EOF)
  *     a.log   10:41:31  etcd Version: 3.4.23
  *
- * The first line alone proves no crash, since a firewall can close connections too. But a member behind a
- * firewall would report its lost peers. Here a's log has nothing between that line and its next start.
+ * The first line alone does not prove a crash, because a firewall can close connections too. But a
+ * member behind a firewall would report its lost peers. Here, a logs nothing between that line and its
+ * next start.
  */
 
 import { selectDowntimes, type Downtime } from "./downtimes.ts";

@@ -1,8 +1,8 @@
 /**
- * Recognizes a *disruption*: a member without PreVote raises its term on its own, and its next reply
- * deposes a healthy leader.
+ * Recognizes a disruption, which is the problem that PreVote solves. A member that cannot reach the
+ * leader raises its term by campaigning. Its next reply then forces a healthy leader to step down:
  *
- *     c became candidate at term 8                                             nobody votes for it
+ *     c became candidate at term 8                                             nobody votes for c
  *     a [term: 7] received a MsgAppResp message with higher term from c [term: 8]
  */
 
@@ -19,11 +19,17 @@ export interface Disruption {
   readonly kind: "disruption";
   readonly member: string;
   readonly stepDown: FactOf<"deposed">;
-  /** Its campaigns, stops and starts since it last had a leader. Without its log, the requests that the leader ignored. */
+  /**
+   * The member's campaigns, stops and starts since it last had a leader. If its log is missing, these
+   * are its vote requests that the leader ignored.
+   */
   readonly before: readonly Fact[];
   /** Its restart, or its new connection to the leader. Without either, no line shows that it was away. */
   readonly rejoin: Fact | null;
-  /** If it went on to hold up several elections, and won none, a line that rejects its log. */
+  /**
+   * A vote rejection for its stale log, if the member went on to disrupt several elections without
+   * winning any.
+   */
   readonly obstruction: Fact | null;
 }
 
@@ -43,7 +49,10 @@ export function findDisruption(outage: Outage, logs: Logs): Disruption | null {
   return { kind: "disruption", member: stepDown.from, stepDown, before, rejoin, obstruction };
 }
 
-/** If too few others run to replace the leader, it may as well be the leader that was away. */
+/**
+ * Finds the line that shows the disruptor reconnecting to the leader. Returns null if the other members
+ * have no quorum without the disruptor, because it may then be the leader that was partitioned.
+ */
 function findReconnection(stepDown: FactOf<"deposed">, since: Fact, logs: Logs): Fact | null {
   const { member: leader, from, timeMs } = stepDown;
   const gone = selectDowntimes(logs.downtimes, timeMs, timeMs).map(({ member }) => member);
@@ -109,14 +118,17 @@ export interface PendingDisruption {
   readonly evidence: readonly FactOf<"campaign" | "preCampaign">[];
 }
 
-/** Counts the terms between a candidate's last entry and its campaign. They show failures that its log may lack. */
+/**
+ * Counts the terms between a candidate's last entry and its campaign. Each suggests a failed election,
+ * even if the log begins after it.
+ */
 export const countMissedTerms = ({ term, logTerm }: FactOf<"campaign" | "preCampaign">): number =>
   logTerm === undefined ? 0 : term - logTerm - 1;
 
 /** One campaign at the end of a log may be about to succeed. */
 const minFailedCampaigns = 2;
 
-/** Finds the members that can depose a leader, if the others have one, as soon as it reaches them. */
+/** Finds the members that can disrupt a leader, if the others have one, as soon as it reaches them. */
 export function findPendingDisruptions(logs: Logs): PendingDisruption[] {
   const leaderTerm = logs.facts.findLast((fact) => isKind(fact, "elected", "follows"))?.term ?? 0;
 
@@ -134,10 +146,10 @@ export function findPendingDisruptions(logs: Logs): PendingDisruption[] {
 const maxSilenceMs = 15_000;
 
 /**
- * Tests whether the logs of the others show that they keep a leader while a member campaigns. Their silence
- * does not: they may have been killed, and PreVote is no answer to that.
+ * Tests whether the other members are known to keep a leader while `member` campaigns. Silence is not
+ * enough: they may have been killed, and then advice to enable PreVote would be wrong.
  *
- * @param witnesses - The members whose logs count.
+ * @param witnesses - The members whose logs count as proof.
  */
 export function doOthersKeepLeader(
   { member, evidence }: { readonly member: string; readonly evidence: readonly Fact[] },

@@ -1,11 +1,12 @@
 /**
- * Finds the *downtimes*: the times in which lines show that a member was gone. Two kinds of line do:
+ * Finds the periods in which the logs show that a member was down. We need them to tell whether the
+ * remaining members had a quorum. Two kinds of line begin a downtime:
  *
- *     a.log   received terminated signal, shutting down...           its own exit
+ *     a.log   received terminated signal, shutting down...           the member's own exit
  *     b.log   failed to dial a1 on stream Message (… refused)        its host refuses a peer
  *
- * A silence or a timeout does not, since the member may be paused or cut off. A downtime lasts until
- * any log has a sign that the member runs.
+ * Silence or a timeout does not count, because the member may be paused or partitioned. A downtime
+ * lasts until any log shows that the member is running.
  */
 
 import { isKind, type Fact, type FactOf } from "./facts.ts";
@@ -23,7 +24,8 @@ export function findDowntimes(facts: readonly Fact[]): Downtime[] {
 
   for (const fact of facts) {
     if (isKind(fact, "exited", "failed")) {
-      // Its own line says more than a peer's. After a start that fails, the first exit still counts.
+      // The member's own exit replaces a peer's report as the evidence. If a restart then fails, the
+      // downtime still began with the first exit.
       if (!open.has(fact.member) || open.get(fact.member)!.kind === "disconnected") {
         close(fact.member, fact.timeMs);
         open.set(fact.member, fact);
@@ -54,8 +56,8 @@ export function listRunning(fact: Fact): string[] {
 }
 
 /**
- * Tests whether a member follows a leader that had long been gone, and is gone again at once. The message
- * can have waited in a broken connection, so it does not show that anybody led.
+ * Tests whether a member "follows" a leader that was down both before and after that line. The leader's
+ * message may have waited in a broken connection, so the line must not end an outage.
  */
 export function isLateMessage(fact: Fact, all: readonly Downtime[], timeoutMs: number): boolean {
   if (fact.kind !== "follows") return false;

@@ -1,11 +1,11 @@
 /**
- * Finds the *evidence* with which an answer begins: the lines that tell why a leader fell silent. For example:
+ * Finds the lines that show why a leader fell silent. For example:
  *
- *     a.log   slow fdatasync, took 5.0s                          its disk
+ *     a.log   slow fdatasync, took 5.0s                          its disk stalled
  *     b.log   failed to read a1 on stream Message (… EOF)        its process is gone
  *
- * A slow disk, a pause, a kill and a cut all make the followers time out, so a timeout tells none from another.
- * Nor does a connection that falls silent, which follows both a pause and a cut.
+ * The followers' election timeouts are no such evidence, because a disk stall, a pause, a crash and a
+ * partition all cause them. Nor is a connection timeout, which follows both a pause and a partition.
  */
 
 import { compact } from "es-toolkit";
@@ -27,7 +27,7 @@ import { findEarliestFaultMs, listStalls, type Outage } from "./outage.ts";
 /** One fact, or several reports of closed connections. It is empty if the logs have none, or the cause needs none. */
 export type Evidence = readonly FactOf<"stalled" | "stopped" | "lostQuorum" | "disconnected">[];
 
-/** A leader that is cut off steps down within this time, which is often after the election. */
+/** A partitioned leader steps down within this time, which is often after the election. */
 const maxStepDownMs = 5000;
 /** A leader's first heartbeat after a stall arrives within this time, which is etcd's usual interval. */
 const maxResumeMs = 100;
@@ -41,37 +41,58 @@ export function findEvidence(cause: Cause, outage: Outage, logs: Logs): Evidence
     return compact([selectWorstStall(selectDecisiveStalls(stalls, outage, logs))]);
   if (!isSilenceOf(leader, cause)) return [];
 
-  // If others have followed it since it was stopped, it has started again, and that log is missing.
-  const state = sliceByTime(logs.facts, 0, trigger.timeMs).findLast(
-    (fact) =>
-      leaderOf(fact) === leader || (fact.member === leader && isKind(fact, "started", "stopped")),
-  );
-  if (state !== undefined && isKind(state, "stopped")) return [state];
+  const stop = findStopOfLeader(outage, logs);
+  if (stop !== undefined) return [stop];
 
-  // A leader that closes its connections after the timeout was silent before it was killed.
-  const reports = sliceByTime(
-    logs.listFacts("disconnected"),
-    findStartOfSilenceMs(outage, logs),
-    trigger.timeMs,
+  const stall = selectWorstStall(ownStalls.filter((each) => lastsUntilTimeout(each, outage)));
+  if (stall !== undefined) return [stall];
+
+  const closed = listClosedConnections(outage, logs);
+  if (closed.length > 0) return closed;
+
+  // A failed quorum check shows that the leader was still ticking, which rules out a pause or a disk stall.
+  const later = sliceByTime(
+    logs.listFactsOf(leader!),
+    first.timeMs,
+    trigger.timeMs + maxStepDownMs,
   );
-  const closed = selectFirstReports(reports).filter(
-    ({ isClosedByPeer, peer }) => isClosedByPeer && peer === leader,
-  );
-  // A leader that is paused, or waits for its disk, does not tick, and so does not miss its quorum.
-  const stepDown = selectFacts(
-    sliceByTime(logs.listFactsOf(leader!), first.timeMs, trigger.timeMs + maxStepDownMs),
-    "lostQuorum",
-  ).slice(0, 1);
-  // A stall explains the timeout if it lasted until then. One that is longer than a timeout may end just before it,
-  // since the next heartbeat comes too late. A line's time is the middle of its timestamp, which may be a second.
-  const slackMs = maxResumeMs + (first.source.line.timestamp?.resolutionMs ?? 0) / 2;
-  const lasts = ({ timeMs, durationMs }: FactOf<"stalled">) =>
-    timeMs + (durationMs >= timeoutMs ? slackMs : 0) >= first.timeMs;
-  const stall = selectWorstStall(ownStalls.filter(lasts));
-  return [compact([stall]), closed, stepDown].find((facts) => facts.length > 0) ?? [];
+  return selectFacts(later, "lostQuorum").slice(0, 1);
 }
 
-/** A follower whose own disk is slow can time out long after the leader has gone. */
+/** Finds a request to stop the leader. It explains nothing if the leader has since restarted or been followed. */
+function findStopOfLeader({ formerLeader, trigger }: Outage, logs: Logs) {
+  const latest = sliceByTime(logs.facts, 0, trigger.timeMs).findLast(
+    (fact) =>
+      leaderOf(fact) === formerLeader ||
+      (fact.member === formerLeader && isKind(fact, "started", "stopped")),
+  );
+  return latest !== undefined && isKind(latest, "stopped") ? latest : undefined;
+}
+
+/** Tests whether a stall of the leader lasted long enough to explain the first follower's timeout. */
+function lastsUntilTimeout(stall: FactOf<"stalled">, { first, timeoutMs }: Outage): boolean {
+  if (stall.durationMs < timeoutMs) return stall.timeMs >= first.timeMs;
+
+  // A longer stall may end just before the timeout, since the next heartbeat still comes too late. A
+  // fact's time is also uncertain by half the resolution of its timestamp.
+  const slackMs = maxResumeMs + (first.source.line.timestamp?.resolutionMs ?? 0) / 2;
+  return stall.timeMs + slackMs >= first.timeMs;
+}
+
+/** Lists the reports that the leader closed its connections. After the trigger, they would not explain its silence. */
+function listClosedConnections(outage: Outage, logs: Logs): FactOf<"disconnected">[] {
+  const { trigger, formerLeader } = outage;
+  const startMs = findStartOfSilenceMs(outage, logs);
+  const reports = sliceByTime(logs.listFacts("disconnected"), startMs, trigger.timeMs);
+  return selectFirstReports(reports).filter(
+    ({ isClosedByPeer, peer }) => isClosedByPeer && peer === formerLeader,
+  );
+}
+
+/**
+ * Returns the earliest time at which the leader may have fallen silent. That can be long before the
+ * trigger, because a follower with a slow disk times out late.
+ */
 function findStartOfSilenceMs(outage: Outage, logs: Logs): number {
   const { trigger, formerLeader } = outage;
   const downtime = selectDowntimes(logs.downtimes, trigger.timeMs, trigger.timeMs).find(

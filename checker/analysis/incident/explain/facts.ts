@@ -1,6 +1,10 @@
 /**
- * Defines a *fact*: what one step of a member proves, whatever else is missing from the logs. For
- * example, `a1 became leader at term 8` is the fact "elected". Members are identified by name.
+ * Defines the facts on which every explanation rests.
+ *
+ * Real logs have missing lines, so we cannot rebuild each member's state from its whole log. Instead,
+ * we read what the few lines of one Raft step prove by themselves, and call that a fact. For example,
+ * `a1 became leader at term 8` gives the fact "elected", whatever else is missing. Facts identify
+ * members by name.
  */
 
 import { maxBy, uniqBy } from "es-toolkit";
@@ -58,7 +62,7 @@ export type FactDetails =
       readonly oldTerm: number;
       readonly term: number;
       readonly from: string;
-      /** A vote request deposes a leader only in a leadership transfer. A reply does so at any time. */
+      /** True if a reply forced the step-down. A vote request can do so only in a leadership transfer. */
       readonly isReply: boolean;
       /** The line in which it takes the sender of that reply for the new leader, as before etcd 3.3. */
       readonly mistake?: LogLine | undefined;
@@ -89,7 +93,10 @@ export function leaderOf(fact: Fact): string | null {
 export const overlaps = (stall: FactOf<"stalled">, startMs: number, endMs: number): boolean =>
   stall.timeMs >= startMs && stall.timeMs - stall.durationMs <= endMs;
 
-/** Selects the longest stall. One of a disk says more than a late heartbeat. */
+/**
+ * Selects the longest disk stall or, if there is none, the longest late heartbeat. A disk stall is
+ * preferred because it names a cause.
+ */
 export function selectWorstStall<Stall extends { isDisk: boolean; durationMs: number }>(
   stalls: readonly Stall[],
 ) {
@@ -97,7 +104,10 @@ export function selectWorstStall<Stall extends { isDisk: boolean; durationMs: nu
   return maxBy(ofDisk.length > 0 ? ofDisk : stalls, ({ durationMs }) => durationMs);
 }
 
-/** Selects one report of each member about each peer. One that the peer closed says most. */
+/**
+ * Selects one report for each pair of member and peer. A closed connection is preferred, because it
+ * suggests that the peer exited.
+ */
 export function selectFirstReports(reports: readonly FactOf<"disconnected">[]) {
   const closed = reports.filter(({ isClosedByPeer }) => isClosedByPeer);
   return uniqBy([...closed, ...reports], ({ member, peer }) => `${member} ${peer}`);

@@ -1,11 +1,12 @@
 /**
- * Finds the *gaps*: the places at which lines are known to be missing inside a log. Each of these shows one:
+ * Finds the places at which a log is known to lack lines. A missing line may name a leader, so we must
+ * not claim an outage across such a gap. Each of these lines shows one:
  *
- *     raft.node: c3 elected lea                          a line that is cut
- *     c3 became candidate at term 9                      after term 4, a term that jumps
- *     raft.node: a1 lost leader a1 at term 8             a step-down without its reason
+ *     raft.node: c3 elected lea                          the line is truncated
+ *     c3 became candidate at term 9                      the previous line had term 4
+ *     raft.node: a1 lost leader a1 at term 8             no line gives a reason for the step-down
  *
- * A filter such as grep leaves gaps everywhere, and most of them cannot be seen.
+ * A filter such as grep leaves gaps everywhere, and most of them cannot be located.
  */
 
 import { sortBy, uniq, windowed } from "es-toolkit";
@@ -43,7 +44,10 @@ export const hasGapsEverywhere = (history: LogHistory): boolean =>
   history.sources.some(({ cutLines }) => cutLines.length >= maxCutLines) ||
   listFilteredDespiteCuts(history).length > 0;
 
-/** Lists the members that lack more than cut lines explain. */
+/**
+ * Lists the members whose logs were filtered. A missing line next to a truncated one does not count as
+ * a sign of a filter.
+ */
 export function listFilteredDespiteCuts({ members, sources }: LogHistory): MemberHistory[] {
   const cutsByFile = new Map(sources.map(({ file, cutLines }) => [file, cutLines]));
   const hasCutBetween = (a: SourceLocation, b: SourceLocation): boolean => {
@@ -91,7 +95,10 @@ function locateCutLines(
   });
 }
 
-/** Most lines are not kept, so the neighbors of a cut line may be hours apart. Its own timestamp says more. */
+/**
+ * Estimates when a truncated line was written. The parser keeps few lines, so its neighbors may be
+ * hours apart. If its timestamp survived, that narrows the range.
+ */
 function dateCutLine(
   { timestamps }: CutLine,
   neighbors: readonly HistoryEvent[],
@@ -112,7 +119,10 @@ function dateCutLine(
   return narrowed.startMs <= narrowed.endMs ? narrowed : { startMs, endMs };
 }
 
-/** The lines that announce a term or a step-down are missing since the last Raft line of an earlier step. */
+/**
+ * Locates the gaps before a jump of the term or an unexplained step-down. Each begins at the last Raft
+ * line of the previous step.
+ */
 function locateLostLines(member: MemberHistory, order: CausallyOrderedEvents): LogGap[] {
   const signs = new Set<unknown>([...listTermJumps(member), ...listUnexplainedStepDowns(member)]);
   if (signs.size === 0) return [];
@@ -140,7 +150,9 @@ export const findEndOfGapsMs = (
 export const lacksInfoLevel = (history: LogHistory): boolean =>
   history.reset === null && !showsInfoLevel(history) && !showsOnlyFailedStarts(history);
 
-/** A leader steps down for a higher term, for lack of a quorum, or because it was removed. */
+/**
+ * Lists the step-downs that lack a line with their reason: a higher term, a lost quorum or a removal.
+ */
 export function listUnexplainedStepDowns({ id, raft }: MemberHistory): RaftLogLine[] {
   const reasons = ["higherTerm", "quorumNotActive", "switchedConfiguration"];
   const hasReason = (i: number) =>
@@ -168,7 +180,10 @@ function hasOnlyFailedToStart({ raft, server, processes }: MemberHistory): boole
 /** The lines that Raft logs as warnings. */
 const warningKinds = ["quorumNotActive", "tickMissed", "changeNotApplied", "notPromotable"];
 
-/** The journal keeps the level apart from the line, so Raft's own lines count too. */
+/**
+ * Tests whether the logs include the level "info". journald does not print levels, so any informational
+ * Raft line counts too.
+ */
 const showsInfoLevel = ({ sources, members }: LogHistory): boolean =>
   sources.some(({ hasInfoLevel }) => hasInfoLevel) ||
   members.some(({ raft }) => raft.some(({ parsed }) => !warningKinds.includes(parsed.kind)));

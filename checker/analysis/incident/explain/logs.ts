@@ -1,4 +1,8 @@
-/** Orders the lines of all members, reads their facts, and looks up what held when each was logged. */
+/**
+ * Prepares the parsed logs for analysis. The result, {@link Logs}, has the lines of all members in one
+ * order, the facts that they prove, and lookups such as "who were the voters at this time?". Every
+ * other file in this folder works on it.
+ */
 
 import { intersection, uniq } from "es-toolkit";
 
@@ -91,7 +95,10 @@ function countVoters(members: readonly string[], timeMs: number, logs: Logs) {
   return { count: uniq(members).length - maybeTwice, size: clusterSize.voters };
 }
 
-/** A log that states no ID may be that of a member which the others mention, and whose log seems to be missing. */
+/**
+ * Lists the logs that never state their member's ID. Such a member may be the same as one that its
+ * peers mention by ID, so we must not count both.
+ */
 const listUnidentified = ({ members }: LogHistory) => members.filter(({ id }) => !isMemberId(id));
 
 const usualClusterSize = 3;
@@ -107,7 +114,10 @@ function resolveClusterSize(history: LogHistory, isOutdated: boolean): Logs["clu
   return { voters: Math.max(usualClusterSize, mentioned, clusterSize ?? 0), isStated: false };
 }
 
-/** A server lists the members as it starts, before Raft has named any. Too low a count would take the quorum. */
+/**
+ * Counts the members that servers list at start-up, before any Raft line names them. With too low a
+ * count, one exit would look like a lost quorum.
+ */
 function countListedMembers(members: LogHistory["members"]): number {
   const entries = members
     .flatMap(({ server }) => server)
@@ -125,7 +135,10 @@ interface VoterList {
   readonly voters: readonly string[] | null;
 }
 
-/** Only a voter can win. So once a member leads that the last list lacks, the logs have missed a change. */
+/**
+ * Returns a lookup of the voters by time. Only a voter can lead. So once a leader appears that the
+ * latest list lacks, the logs have missed a membership change, and the voters are unknown.
+ */
 function createVoterLookup(
   logged: readonly VoterList[],
   facts: readonly Fact[],

@@ -1,6 +1,8 @@
 /**
- * Finds a stall that cost more than the outage that is explained. If all disks hang together, nobody ticks, so
- * there is no election and no outage. But the cluster serves nobody, and that is what its clients have noticed.
+ * Finds a stall that stopped the cluster for longer than the outage that we explain.
+ *
+ * If all disks stall for 10 s, no member ticks, so there is no election and we see no outage. But
+ * clients noticed those 10 s, and a report about only a 1 s election at some other time would mislead.
  */
 
 import { uniqBy } from "es-toolkit";
@@ -12,8 +14,8 @@ import { findEarliestFaultMs, measureOutage, outageEndTimeouts, type Outage } fr
 type Stall = FactOf<"stalled">;
 
 /**
- * Returns one stall for each member that took part in the longest such trouble. It is empty unless they stopped
- * the leader or left it no quorum, at a time without an outage.
+ * Returns the longest group of simultaneous stalls, one for each member, that stopped the leader or a
+ * quorum without causing an outage. Returns an empty list if there is none.
  */
 export function findLongerStalls(explained: Outage, all: readonly Outage[], logs: Logs): Stall[] {
   const length = measureOutage(explained, logs);

@@ -1,8 +1,9 @@
 /**
- * Searches the model for an execution that prints the same election lines as an outage.
+ * Checks an explanation against the model, by searching for an execution that prints the same election
+ * lines as the outage. If there is one, we can use the model to ask what would have helped.
  *
- * The search (see reproduction/) works on a *segment*, a run of lines with quiet before and after it.
- * It needs a release and timers. Where the logs do not state those, several are tried in turn.
+ * The search itself is in ../reproduction. This file selects the segment of the logs to reproduce. It
+ * also tries several releases and timers in turn, if the logs do not state them.
  */
 
 import type { Limits } from "#checker/core/explore/limits.ts";
@@ -102,7 +103,10 @@ function selectSegment(outage: Outage, logs: Logs): LogSegment | undefined {
   return segment && dropAftermath(segment, outage, logs);
 }
 
-/** A leader that was cut off goes on campaigning, and its old messages arrive when the network heals. */
+/**
+ * Drops the lines that follow the outage after a short silence. A partitioned former leader goes on
+ * campaigning, which is not part of the outage and would make the search much harder.
+ */
 function dropAftermath(
   segment: LogSegment,
   { facts, last, timeoutMs }: Outage,

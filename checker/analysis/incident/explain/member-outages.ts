@@ -1,12 +1,13 @@
 /**
- * Finds the times in which a minority had no leader, and the logs do not show the same of the cluster:
+ * Finds the periods in which a minority had no leader, while the logs do not show the same of the whole
+ * cluster. For example, this may be all that we have:
  *
  *     10:41:08  c became candidate at term 3
  *     10:41:10  c became candidate at term 4
  *
- * c may be cut off, or be all that is left of the cluster, and we do not guess which. Such an outage is
- * left out if the logs show that the others had a leader, unless it outlasts their election and the logs. It
- * becomes the cluster's if the leader reports that it stood still meanwhile.
+ * c may be partitioned, or it may be the only member left, and we do not guess which. If other logs
+ * show that the rest had a leader, we report c's outage only if it is still going on when the logs end.
+ * If the leader reports a stall for that time, the outage counts as the cluster's.
  */
 
 import { sortBy } from "es-toolkit";
@@ -48,15 +49,19 @@ export function findMemberOutages(ofCluster: readonly Outage[], logs: Logs): Out
     .filter((span) => !isPartOfAny(span, periods, logs))
     .map((span) => toOutage(span, logs))
     .filter((outage) => isWorthReporting(outage, logs))
-    .filter((outage) =>
-      outlastsElection(outage, stableElections)
-        ? outage.isOngoing
-        : !hadHealthyLeader(outage, logs),
-    );
+    .filter((outage) => {
+      // If the others had a leader, the member's outage matters only while it goes on.
+      if (outlastsElection(outage, stableElections)) return outage.isOngoing;
+      // If it ended by disrupting that leader, it is the lead-up to an outage of the cluster.
+      return !hadHealthyLeader(outage, logs);
+    });
   return joinSimultaneous(ofOneMember, logs).map((outage) => widenIfLeaderStalled(outage, logs));
 }
 
-/** A leader that is paused logs no loss of leadership, but serves nobody. So it counts among those without a leader. */
+/**
+ * Makes a minority's outage cluster-wide if the leader reports a stall during it. A stalled leader logs
+ * no step-down, but it serves nobody, so it counts toward the missing quorum.
+ */
 function widenIfLeaderStalled(outage: Outage, logs: Logs): Outage {
   const { trigger, last, formerLeader, members, timeoutMs } = outage;
   if (formerLeader === null || members.includes(formerLeader) || leaderOf(last) === null)
@@ -132,7 +137,10 @@ function continuesSpan(fact: Fact, { last }: Span, logs: Logs): boolean {
   return isSoon || hasDroppedLines(last, fact, logs);
 }
 
-/** The reader drops the middle of a long run of campaigns, which must not look like a silence. */
+/**
+ * Tests whether the parser dropped lines between two facts, as it does in very long logs. That must not
+ * be taken for a silence that ends the outage.
+ */
 function hasDroppedLines(from: Fact, to: Fact, { order }: Logs): boolean {
   const lines = sliceByTime(order.byMember.get(to.source.member.id)!, from.timeMs, to.timeMs);
   return lines.some(({ line }) => line.source === "raft" && line.followsDroppedLines);
@@ -171,7 +179,10 @@ function toOutage(span: Span, logs: Logs): Outage {
   };
 }
 
-/** Every member lacks a leader for a moment when it starts, or is late to hear of an election. */
+/**
+ * Filters out the routine cases: every member lacks a leader for a moment when it starts, or when it
+ * hears of an election late.
+ */
 function isWorthReporting(outage: Outage, logs: Logs): boolean {
   const { trigger, last, facts, formerLeader, timeoutMs } = outage;
   if (trigger.kind === "started" && measureLoggedMs(outage) < outageEndTimeouts * timeoutMs)
@@ -198,7 +209,7 @@ function outlastsElection(outage: Outage, stableElections: readonly Fact[]): boo
   );
 }
 
-/** Tests whether the others had a leader until a reply deposed it. */
+/** Tests whether the others had a leader until a reply forced it to step down. */
 function hadHealthyLeader({ trigger }: Outage, logs: Logs): boolean {
   const next = sliceByTime(logs.facts, trigger.timeMs).find(
     (fact) => fact !== trigger && isKind(fact, "deposed", "elected"),

@@ -1,6 +1,8 @@
 /**
- * Lists the models that may have printed an outage's lines. If the logs state the release and the timers,
- * there is little to choose. Otherwise each further model differs from the first in one guess.
+ * Lists the models that may have printed an outage's lines. A model is a release of etcd with its
+ * settings and timers. If the logs state those, there is little to choose. Otherwise we guess, for
+ * example 3.5 with a timeout of 1 s. Each further model then differs from that first one in a single
+ * guess.
  */
 
 import type { SegmentModel } from "#checker/analysis/incident/reproduction/reproduce.ts";
@@ -40,7 +42,8 @@ export function listModels(settings: Settings): [Model, ...Model[]] {
     ...(timers.alternatives ?? []).map((other) => createModel(version, other, processes)),
     ...otherVersions.map((other) => createModel(other, timers, processes)),
   ];
-  // An overloaded server ticks late. That fits almost any interval, so the logs must state it.
+  // Finally, allow for an overloaded server, whose ticks are late. With that much tolerance almost any
+  // timers would match, so we try it only if the logs state them.
   if (timers.source === "logs") others.push({ ...likeliest, toleranceMs: timers.tickMs });
   return [likeliest, ...others];
 }

@@ -1,7 +1,11 @@
 /**
- * Defines an *outage*, a time without a stable leader, and measures it.
+ * Defines an outage, which is a period without a stable leader, and measures its length. For example:
  *
- * It begins and ends with a fact, and never with a silence. A leader that is killed logs nothing, so the
+ *     10:41:08.1  b became candidate at term 8        `first`: b alone may be partitioned
+ *     10:41:08.2  c became follower at term 8         `trigger`: now the leader has no quorum
+ *     10:41:08.3  b became leader at term 8           `last`
+ *
+ * An outage begins and ends with a fact, and never with a silence. A killed leader logs nothing, so the
  * real outage may have begun earlier, and most lengths are lower bounds.
  */
 
@@ -44,7 +48,7 @@ export interface Outage extends Span {
   readonly stallOfLeader?: FactOf<"stalled">;
   /** Whether no later fact shows its end. */
   readonly isOngoing: boolean;
-  /** If a gap has made `last` an earlier fact, the one that ends the outage if the gap hides nothing. */
+  /** If a gap has cut the outage short, this is the fact that would otherwise have been `last`. */
   readonly lastBeyondGap?: Fact;
   readonly timeoutMs: number;
 }
@@ -62,7 +66,10 @@ export const findEarliestFaultMs = ({ trigger, timeoutMs }: Outage): number =>
 export const listFactsIn = ({ first, last }: Span, logs: Logs): Fact[] =>
   sliceByTime(logs.facts, first.timeMs, last.timeMs);
 
-/** If the logs begin after an election, the first member to lose its winner names it. */
+/**
+ * Returns the leader at the start of the logs, as named by the first line such as "lost leader a1".
+ * Returns null if no such line precedes the first election.
+ */
 export function findInitialLeader({ order, nameOf, listFacts }: Logs): string | null {
   const first = order.all.find(
     ({ line }) => line.source === "raft" && line.parsed.source === "node",
@@ -89,7 +96,7 @@ export const listStalls = (startMs: number, endMs: number, logs: Logs): FactOf<"
       (stall) => overlaps(stall, startMs, endMs) && stall.durationMs >= logs.timeoutMsOf(stall) / 2,
     );
 
-/** Tests whether a reply has deposed a leader that reports no stall since a time. */
+/** Tests whether a reply has forced a step-down on a leader that reports no stall since a time. */
 export const wasLeaderHealthy = (
   stepDown: FactOf<"deposed">,
   sinceMs: number,
@@ -159,8 +166,9 @@ export interface Length {
 /** Returns how long an outage lasted, or null if the clocks cannot be trusted. */
 export function measureOutage(outage: Outage, logs: Logs): Length | null {
   const { trigger, last, isClusterWide, timeoutMs } = outage;
-  // A leader that is deposed may have been replaced long before, unless the other logs rule that out.
-  // Only the log of the member that deposed it shows what led to the higher term.
+  // The length is exact only if the outage began with a healthy leader's step-down. A leader that was
+  // paused or partitioned may have been replaced long before it stepped down, so we also need the log
+  // of the member that raised the term.
   const beganWithForcedStepDown =
     trigger.kind === "deposed" &&
     isClusterWide &&
@@ -183,7 +191,11 @@ export function measureOutage(outage: Outage, logs: Logs): Length | null {
   return { ms: Math.min(shownMs, outage.stallOfLeader?.durationMs ?? Infinity), isExact };
 }
 
-/** The leader may have served for a tick after its last heartbeat, and the first tick after that comes early. */
+/**
+ * Returns the least time for which a follower had no leader before it timed out. That is the election
+ * timeout less two ticks: the leader may have served for a tick after its last heartbeat, and the
+ * follower's first tick may come at once.
+ */
 function measureMinWaitMs({ source }: Fact): number {
   const { electionMs, heartbeatMs } = processOf(source).settings;
   return electionMs === null || heartbeatMs === null

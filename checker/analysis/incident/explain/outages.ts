@@ -1,4 +1,7 @@
-/** Lists the outages of the cluster and of single members, each with its cause. */
+/**
+ * Lists all outages in the logs, each with its cause. It combines those of the whole cluster
+ * (cluster-outages.ts) with those that only some members logged (member-outages.ts).
+ */
 
 import { sortBy } from "es-toolkit";
 
@@ -64,7 +67,7 @@ function isEndOfAny(outage: Outage, ofMembers: readonly Outage[]): boolean {
   );
 }
 
-/** A member that has never run starts in term 0. If that line is cut off, its campaign still shows it. */
+/** A member that has never run starts in term 0. If that line is missing, its campaign still shows it. */
 function precedesFirstLeader({ formerLeader, first, last }: Outage, logs: Logs): boolean {
   if (formerLeader !== null) return false;
   if (isFirstCampaign(first)) return true;

@@ -128,7 +128,10 @@ function dropOutdatedProbes(ofProcess: readonly Fact[]): Fact[] {
   });
 }
 
-/** Marks the failures with which no contact was lost, since there was none. */
+/**
+ * Sets `wasOutOfContact` on each connection failure, so that the report can tell "lost contact with b"
+ * from "could not reach b".
+ */
 function trackConnections(ofProcess: readonly Fact[]): Fact[] {
   const showsStart = ofProcess.some(({ kind }) => kind === "started");
   const latestByPeer = new Map<string, Fact>();
@@ -147,11 +150,12 @@ function trackConnections(ofProcess: readonly Fact[]): Fact[] {
 }
 
 /**
- * Several lines announce that a process ends, and it then loses all of its peers. Only the first of
- * those lines is kept. After a request to stop, no line marks the exit, so the last one stands for it.
+ * Removes the noise of a shutdown, and adds the fact "exited". A process announces its end in several
+ * lines and then loses all peers, and we keep only the first announcement. etcd logs nothing when it
+ * finally exits, so the last line of the process stands for the exit.
  *
- * If `--tail` has cut off the next start, the lines of two processes look like those of one, and the last
- * is no exit. But a shutdown can also be slow. So where it may be either, neither an exit nor a start is claimed.
+ * If the next start is missing, as after `--tail`, the lines of two processes look like those of one.
+ * Where later lines may belong to a new process, we claim neither an exit nor a start.
  */
 function markExit(ofProcess: readonly Fact[], lastLine: HistoryEvent): readonly Fact[] {
   const endIndex = ofProcess.findIndex((fact) => isKind(fact, "stopped", "failed"));
@@ -172,7 +176,10 @@ function markExit(ofProcess: readonly Fact[], lastLine: HistoryEvent): readonly 
   return showsExit ? [...kept, createFact({ kind: "exited" }, lastLine, end.source.line)] : kept;
 }
 
-/** Any lines can be missing between two files. Within one, a process that is ending seldom connects or wins. */
+/**
+ * Tests whether a fact after a shutdown may be from a new process: it is in another file, or a stopping
+ * process would hardly log it.
+ */
 const mayFollowRestart = (fact: Fact, end: Fact): boolean =>
   !areInOneFile(end.source, fact.source) || isKind(fact, "connected", "elected");
 
@@ -251,7 +258,7 @@ function readRaftLine(member: MemberHistory, index: number, nameOf: NameOf): Fac
 /** Tests whether a line that names a leader may come from the bug of etcd before 3.3. See {@link namesResponder}. */
 function mayNameWrongLeader(member: MemberHistory, index: number, near: Neighbors): boolean {
   const line = member.raft[index]!;
-  // If the line about the message that deposed this leader is missing, that may have been a response.
+  // If the line about the message that made this leader step down is missing, that may have been a response.
   const lacksCause = readFormerLeader(line.parsed) === member.id && !followsHigherTerm(near);
   if (!lacksCause && !namesResponder(line.parsed, near(-2))) return false;
   return mayMistakeLeader(processOf({ member, line }));

@@ -1,4 +1,11 @@
-/** Groups the facts of an outage into *rounds*: a campaign, and what the voters made of it. */
+/**
+ * Groups the facts of an outage into election rounds, so that the report can say why each election
+ * failed. A round is one campaign, with the voters' reactions to it:
+ *
+ *     c became candidate at term 8        the campaign
+ *     a became follower at term 8         a resets its election timer
+ *     a rejected MsgVote from c           a refuses, because c's log is stale
+ */
 
 import { isKind, leaderOf, type Fact, type FactOf, type RefusalReason } from "./facts.ts";
 

@@ -1,6 +1,7 @@
 /**
- * Resolves what the members ran with at one time: their release, timers and PreVote. A restart can change
- * any of those, so only the lines of the processes of that time count.
+ * Determines the release, the timers and the PreVote setting that the members had at one time. A
+ * restart can change any of them: an operator may have enabled PreVote after the outage. So only the
+ * lines of the processes that ran at that time count.
  */
 
 import { compact, maxBy, minBy, uniq } from "es-toolkit";
@@ -69,7 +70,7 @@ export function findDifferences(
 
 /**
  * A randomized timeout is less than twice the configured one, so a factor of two decides every race. That
- * has had a part if a faster member has deposed the leader, or has been refused again and again.
+ * has had a part if a faster member has disrupted the leader, or has been refused again and again.
  */
 function findUnequalTimers(
   cause: Cause,

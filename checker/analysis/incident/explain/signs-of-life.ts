@@ -1,11 +1,11 @@
 /**
- * Finds the lines that rule out a reason for a silence. A member that is paused, or waits for its disk, does not
- * tick, and so neither times out nor steps down:
+ * Finds the lines that rule out a pause or a disk stall as the reason for a silence. A member that is
+ * paused or waits for its disk does not tick, so it neither times out nor steps down:
  *
- *     10:41:08  b became pre-candidate at term 7                            b ticks, and hears no heartbeat
- *     10:41:08  a stepped down to follower since quorum is not active       a ticks, and hears no reply
+ *     10:41:08  b became pre-candidate at term 7                            b ticks, but gets no heartbeat
+ *     10:41:08  a stepped down to follower since quorum is not active       a ticks, but gets no reply
  *
- * That leaves only the way between them.
+ * Both members were running, so the fault must be in the network between them.
  */
 
 import { uniqBy } from "es-toolkit";
@@ -14,7 +14,10 @@ import { isKind, selectFacts, sliceByTime, type Fact } from "./facts.ts";
 import { formQuorum, type Logs } from "./logs.ts";
 import { outageEndTimeouts, type Outage } from "./outage.ts";
 
-/** A follower that hears its leader until it steps down waits a whole timeout after that, less two ticks. */
+/**
+ * A follower that gets heartbeats until the step-down times out almost a whole timeout later. One that
+ * times out within this fraction of a timeout must have lost them earlier.
+ */
 const earlyTimeouts = 0.75;
 
 /**

@@ -44,8 +44,8 @@ export const findAlteredRequests = ({ requests }: LoggedFacts, nameOf: NameOf): 
   });
 
 /**
- * Pairs the first fact of each group with each later one that differs from it. A member's own lines
- * about itself count as earlier than those of its peers.
+ * Groups facts that must agree, such as the leaders of one term, and returns each pair that disagrees.
+ * A member's lines about itself come first, because they are the best ones to cite.
  */
 function findConflicts<Fact extends TermFact>(
   facts: readonly Fact[],

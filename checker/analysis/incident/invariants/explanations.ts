@@ -1,12 +1,13 @@
 /**
- * Finds a harmless *explanation* for lines that seem to violate an invariant. Here a member's term seems to decrease:
+ * Prevents false alarms, by looking for a harmless explanation of lines that seem to violate an
+ * invariant. Here, a member's term seems to decrease:
  *
  *     1 became follower at term 7
  *     1 is starting a new election at term 3
  *
- * That is no bug if the lines belong to different Raft groups, if they are out of order, if an
- * operator restored the member between them, or if the log lacks a restart that undid the first step. If the
- * logs allow any of these, the invariant is undecided.
+ * That is no bug if the lines belong to different Raft groups, if they are out of order, if an operator
+ * restored the member in between, or if a missing restart undid the first step. If the logs allow any
+ * of these, the invariant is undecided.
  */
 
 import { memoizeByObject } from "#model/memoize.ts";
@@ -121,7 +122,10 @@ const mayMixGroups = memoizeByObject(({ members }: LogHistory): boolean =>
 /** The lines with which Raft begins to handle a timeout or a message. */
 const firstLinesOfStep = ["startingElection", "higherTerm", "lowerTerm", "leaseNotExpired"];
 
-/** Groups either take turns between steps, or log at the same time. */
+/**
+ * Tests whether a decrease of the term looks like a switch to another Raft group: the second line
+ * begins a new step, or both were logged within one tick.
+ */
 function maySwitchGroup({ first, second }: Decrease): boolean {
   if (firstLinesOfStep.includes(second.parsed.kind) && first.process === second.process)
     return true;

@@ -38,7 +38,10 @@ interface InvariantFindings {
   readonly unknownReason: string | null;
 }
 
-/** Raft promises nothing across a restore or a new bootstrap, but a history ends at the first of those. */
+/**
+ * Returns the violations that the logs prove. The parser has already cut the history at the first
+ * restore, across which Raft guarantees nothing.
+ */
 export function findInvariantViolationsInLogs(history: LogHistory): InvariantFindings {
   const conflicts = findConflicts(history, false);
   if (conflicts.length === 0) return { violations: [], unknownReason: null };

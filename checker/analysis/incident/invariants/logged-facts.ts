@@ -1,6 +1,10 @@
 /**
- * Extracts what log lines prove about terms, votes, leaders and Raft logs. Each fact follows from a
- * single line, so it stays true however many other lines are missing.
+ * Extracts what log lines prove about terms, votes, leaders and Raft logs. For example, this line shows
+ * both members' last entries, that a1 campaigned in term 8, and that b2 voted for it:
+ *
+ *     b2 [logterm: 7, index: 95, vote: 0] cast MsgVote for a1 [logterm: 7, index: 95] at term 8
+ *
+ * Each fact follows from a single line, so it stays true however many other lines are missing.
  */
 
 import { memoizeByObject } from "#model/memoize.ts";

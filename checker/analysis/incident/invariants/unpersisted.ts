@@ -26,45 +26,32 @@ import { listFilteredMembers } from "#checker/analysis/logs/history/missing-line
 import { findTermDecreases, readCurrentTerm, readNewTerm } from "./member-log.ts";
 
 /**
- * Returns the lines whose writer may have forgotten them. What they say about its peers still holds.
+ * Returns the lines whose steps their writer may have lost in a restart. What they say about its peers
+ * still holds.
  *
- * @param mayLackLines - Whether to allow that a log lacks its end or a whole process, if a peer hears from the
- *   member at such a time, or that it lacks a start. That is a guess, so it may raise a doubt, but not hide a conflict.
+ * @param mayLackLines - Whether to assume that a log may lack its end, a start or a whole process,
+ * wherever the other lines leave room for that. This is a guess, so the caller may use it to make a
+ * conflict undecided, but never to hide one.
  */
 export function findUnpersistedLines(history: LogHistory, mayLackLines: boolean): Set<RaftLogLine> {
   const edges = new Map(findSendReceiveEdges(history).map((edge) => [edge.received, edge.sent]));
 
   const unpersisted = history.members.flatMap((member) => {
     const receipts = listReceiptsFrom(member, history);
-    const byTerm = Map.groupBy(member.raft, readNewTerm);
-    const witnesses = receipts.filter(showsTermOfSender).filter(({ line }) => {
-      // A voter gets each request once, so no later process can have answered the same one.
-      const isResponse = provesPersistence(line) && edges.has(line);
-      return !mayLackLines || isResponse || !isBetween(line, member.raft.at(-1));
-    });
-    const witnessed = new Set(
-      witnesses.flatMap(({ line, type, term }) => {
-        // A vote shows that its sender has entered the term, but not that it has campaigned in it.
-        const entries = byTerm
-          .get(term)
-          ?.filter(({ parsed }) => type !== "MsgVoteResp" || parsed.kind === "becameFollower");
-        const senders = edges.get(line) ?? entries ?? [];
-        const byProcess = uniqBy(senders, ({ process }) => process);
-        // If two processes can have sent a message, only clocks tell which. They may differ, so they prove nothing.
-        if (mayLackLines) return byProcess.length === 1 ? byProcess : [];
-        return byProcess.findLast((sent) => isBetween(line, sent)) ?? byProcess[0] ?? [];
-      }),
-    );
+    const witnessed = findWitnessedLines(member, receipts, edges, mayLackLines);
     const isUnproven = (line: RaftLogLine) => !witnessed.has(line) && !provesPersistence(line);
 
     const stretches = splitAtRestarts(member, history, mayLackLines);
     return stretches.flatMap((lines, i) => {
-      const next = stretches[i + 1]?.[0];
+      // The disk is written in order, so only the steps after the last proven one can be lost.
       const unproven = takeRightWhile(lines, isUnproven);
-      // A restart that the log does not show may have undone all of these.
-      if (next?.process === lines[0]!.process) return unproven;
-      if (mayLackLines && receipts.some(({ line }) => isBetween(line, lines.at(-1), next)))
-        return unproven;
+      const next = stretches[i + 1]?.[0];
+
+      // A restart that the log does not show may have undone all of them.
+      const isSplitByGuess = next?.process === lines[0]!.process;
+      const mayHaveRunUnlogged =
+        mayLackLines && receipts.some(({ line }) => isBetween(line, lines.at(-1), next));
+      if (isSplitByGuess || mayHaveRunUnlogged) return unproven;
       if (next === undefined) return [];
 
       // If the next start is not in the logs, it may have restored any term.
@@ -77,11 +64,49 @@ export function findUnpersistedLines(history: LogHistory, mayLackLines: boolean)
 }
 
 /**
- * Divides a member's lines into stretches, each of which one process has written.
+ * Returns a member's lines whose step must have reached its disk, because a peer received a message from it.
  *
- * @param mayLackLines - Whether to allow for a restart that the log does not show. `--tail` can hide one between
- *   two files, or at any pause if those were joined, which without times is anywhere, and `grep` between any two lines. A term that falls is a
- *   sign of one.
+ * @param receipts - The peers' lines about messages from this member.
+ * @param sentLinesByReceipt - For such a line, the member's lines that may have sent the message.
+ */
+function findWitnessedLines(
+  member: MemberHistory,
+  receipts: readonly (Receipt & { line: RaftLogLine })[],
+  sentLinesByReceipt: ReadonlyMap<RaftLogLine, readonly RaftLogLine[]>,
+  mayLackLines: boolean,
+): Set<RaftLogLine> {
+  const linesByNewTerm = Map.groupBy(member.raft, readNewTerm);
+  const witnessed = new Set<RaftLogLine>();
+
+  for (const { line, type, term } of receipts.filter(showsTermOfSender)) {
+    // A message that arrived after the member's log ends may be from a later process. A vote cannot,
+    // because a voter gets each request only once.
+    const isLoggedVote = provesPersistence(line) && sentLinesByReceipt.has(line);
+    if (mayLackLines && !isLoggedVote && isBetween(line, member.raft.at(-1))) continue;
+
+    // A vote shows that its sender has entered the term, but not that it has campaigned in it.
+    const enteringTerm = linesByNewTerm
+      .get(term)
+      ?.filter(({ parsed }) => type !== "MsgVoteResp" || parsed.kind === "becameFollower");
+    const senders = uniqBy(
+      sentLinesByReceipt.get(line) ?? enteringTerm ?? [],
+      ({ process }) => process,
+    );
+
+    // If two processes can have sent the message, only the clocks tell which, and they may differ.
+    if (mayLackLines && senders.length > 1) continue;
+    const sender = senders.findLast((sent) => isBetween(line, sent)) ?? senders[0];
+    if (sender !== undefined) witnessed.add(sender);
+  }
+  return witnessed;
+}
+
+/**
+ * Splits a member's lines at its restarts.
+ *
+ * @param mayLackLines - Whether to split also where the log may hide a restart: between two files, at a
+ * silence of a second or more, where the term decreases, and anywhere in a log whose start-up lines
+ * were filtered out.
  */
 export function splitAtRestarts(
   member: MemberHistory,
@@ -110,7 +135,10 @@ export function splitAtRestarts(
   return stretches;
 }
 
-/** A disk must hang, and someone must notice that and restart the member, before a step is lost. */
+/**
+ * The least time in which a step can be lost: a disk must stall, and someone must notice that and
+ * restart the member.
+ */
 const minLossMs = 1000;
 
 const leaveTimeForRestart = (
@@ -135,7 +163,7 @@ function showsTermOfSender({ line, type, term }: Receipt & { line: RaftLogLine }
   return type !== "MsgPreVoteResp" || line.parsed.kind === "higherTerm";
 }
 
-/** A start shows what is on disk, and a peer's answer to a campaign shows that the request was sent. */
+/** A start shows what is on disk, and a peer's response to a campaign shows that the request was sent. */
 function provesPersistence({ parsed: { kind, fields } }: RaftLogLine): boolean {
   if (kind !== "receivedVote" && kind !== "receivedVoteRejection") return kind === "newRaft";
   return fields.type === "MsgVoteResp" && fields.from !== fields.node;

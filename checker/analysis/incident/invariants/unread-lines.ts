@@ -1,11 +1,11 @@
 /**
- * Names the lines that a sick cluster repeats without end, and that no invariant reads. A slow disk, for example,
- * can add this one every second for weeks:
+ * Lists the kinds of line that an unhealthy cluster repeats endlessly, but that no invariant needs. A
+ * slow disk, for example, can add this one every second for weeks:
  *
  *     W | wal: sync duration of 1.2s, expected less than 1s
  *
- * If the logs are too long to keep, `validate` drops repetitions of these first, and still decides. A kind of
- * line that is not listed here is taken to matter.
+ * If the logs are too long to keep in memory, `validate` drops repetitions of these lines first, and
+ * can still reach a verdict. Any kind that is not listed here is assumed to matter.
  */
 
 import type { ParsedRaftLine } from "#traces/format/raft-lines.ts";

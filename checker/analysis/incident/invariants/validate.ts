@@ -1,4 +1,8 @@
-/** Derives the verdict of `validate` on logs from Raft's invariants. It does not run the model. */
+/**
+ * Builds the report of `quorate validate` on logs. The verdict is "violated" if lines prove a
+ * violation, such as two leaders in one term. It is "unknown" if some lines were not checked, or if a
+ * conflict may have a harmless explanation. Otherwise, it is "consistent".
+ */
 
 import { compact, sumBy } from "es-toolkit";
 

@@ -1,4 +1,8 @@
-/** Names the invariants that are checked on log lines, and words a violation of one. */
+/**
+ * Defines the invariants that `validate` checks on log lines, and formats a violation. Its message says
+ * what the lines show, and then states the invariant: "a and b both became leader at term 5. At most
+ * one leader is elected in a given term (Raft §5.2)."
+ */
 
 import type { LogEndFact, LoggedLine, TermFact } from "./logged-facts.ts";
 

@@ -1,5 +1,6 @@
 /**
- * Checks the mitigations as an ordinary comparison. Each is a question such as:
+ * Checks each mitigation with the model checker. Each becomes a request like the one that a user could
+ * type:
  *
  *     check etcd-3.4+prevote --scenario scenario.json --property EventuallyStableLeader,ElectionRounds,…
  */

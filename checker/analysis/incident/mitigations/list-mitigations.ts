@@ -1,13 +1,14 @@
 /**
- * Lists the *mitigations*: the changes that an operator could have made. Each is a model that starts in the
- * state in which the outage began:
+ * Lists the mitigations of an outage: the changes that an operator could have made. Each is a model
+ * that starts in the state in which the outage began:
  *
  *     etcd 3.1.4, as it was
  *     etcd 3.1.4 with default timers
  *     PreVote, added as the outage began
  *
- * They apply to two kinds of outage: a member has deposed the leader, or the leader fell silent and the
- * others replaced it. In any other, too few members ran, or the change of leader was wanted.
+ * They apply to two kinds of outage: a member forced the leader to step down, or the leader fell silent
+ * and the others replaced it. No setting helps with the other kinds, in which too few members ran or
+ * the change of leader was planned.
  */
 
 import type { Analysis } from "#checker/analysis/incident/explain/analysis.ts";
@@ -32,7 +33,7 @@ import { defaultElectionMs, defaultTickMs } from "#checker/analysis/logs/history
 
 /** Lists the mitigations that apply, after the cluster as it was. The list is empty if none does. */
 export function listMitigations({ outage, settings, logs }: Analysis, match: Match): Mitigation[] {
-  // In the model, all members tick alike.
+  // The model cannot represent members with different heartbeat intervals.
   const heartbeats = new Set(settings.processes.flatMap((each) => each.settings.heartbeatMs ?? []));
   if (outage === null || heartbeats.size > 1 || logs.history.reset !== null) return [];
   const scenario = findScenario(outage, match);
@@ -114,7 +115,7 @@ function listPreVoteMitigations(
   return mitigations;
 }
 
-/** Returns a healthy cluster in which one member is cut off, may reboot, and returns. */
+/** Returns a healthy cluster in which one member is partitioned, may reboot, and returns. */
 function startBeforeFault({ members, tickMs, electionTick }: Scenario): Scenario {
   const partition = builtInScenarios.find(({ name }) => name === "partition")!;
   return { ...partition, members, tickMs, electionTick };

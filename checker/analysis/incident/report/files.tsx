@@ -1,4 +1,7 @@
-/** Renders index.html, and the files that it links to, except for trace.json. That is saved much earlier. */
+/**
+ * Renders the files of the HTML report: index.html, a page for each trace, and scenario.json. The
+ * command saves trace.json separately, before the slow checks of the mitigations begin.
+ */
 
 import type { Incident } from "#checker/analysis/incident/types.ts";
 import type { Trace } from "#traces/format/documents.ts";

@@ -1,4 +1,7 @@
-/** Renders index.html. It has all that the screen has, the figures, and the text of every cited line. */
+/**
+ * Renders index.html. It has the same sections as the terminal output, and adds the charts and the text
+ * of every cited log line.
+ */
 
 import { compact } from "es-toolkit";
 

@@ -1,4 +1,7 @@
-/** The small components that the sections of the page share. */
+/**
+ * Renders statements for the HTML report. A statement that cites log lines is a `<details>` element, so
+ * that a click shows the text of those lines.
+ */
 
 import { useContext } from "preact/hooks";
 

@@ -76,7 +76,12 @@ function buildTraceTrack(title: string, name: string, traces: ReadonlyMap<string
 /** The track of the logs continues for this long after the outage, unless the next one begins sooner. */
 const trailingMs = 1000;
 
-/** @param length - The exact length, in whole units of the timestamps. The end is drawn at that distance. */
+/**
+ * Builds the track of the real logs.
+ *
+ * @param length - The outage's exact length, rounded to the precision of the timestamps. The last fact
+ * is drawn at that distance, so that the chart agrees with the headline.
+ */
 function buildLogTrack(
   { first, trigger, last }: Outage,
   { logs, outages }: Analysis,

@@ -1,9 +1,16 @@
-/** A *choice* is a way to continue an execution, such as a tick or a fault, with a cost. */
+/**
+ * Defines the choices of the guided search (guided-search.ts). A choice is one way to continue an
+ * execution, such as "a1 ticks" or "b2 crashes". Unlikely choices have a cost, so that the search finds
+ * a simple explanation before one with many faults.
+ */
 
 import type { GuidedExecution } from "./guided-execution.ts";
 
 export interface Choice {
-  /** How unlikely the choice is. The search goes back this many ticks before it accepts it. */
+  /**
+   * How unlikely the choice is. The search first tries all cheaper alternatives in the last `cost`
+   * ticks.
+   */
   readonly cost: number;
   /** Appends the steps to a copy of the execution. Returns false if they are impossible. */
   readonly take: (execution: GuidedExecution) => boolean;

@@ -5,7 +5,7 @@
  *     b2 [logterm: 7, index: 90] sent MsgVote request to c3 at term 8
  *     c3 [logterm: 7, index: 92, vote: 0] rejected MsgVote from b2 […] at term 8
  *
- * Two writes must reach c3, but not b2. So they are put off until b2 is cut off, or until they are urgent.
+ * Two writes must reach c3, but not b2. So they are put off until b2 is partitioned, or until they are urgent.
  */
 
 import { noNode } from "#model/raft/ids.ts";
@@ -18,7 +18,7 @@ import { crossesSplit } from "./split-network.ts";
 /**
  * Makes one client write that a logged index calls for. Returns false if none does.
  *
- * @param needy - The members that are about to be cut off, so that a write for them cannot wait.
+ * @param aboutToBeCutOff - The members that are about to be partitioned, so that a write for them cannot wait.
  */
 export function writeOne(
   execution: GuidedExecution,

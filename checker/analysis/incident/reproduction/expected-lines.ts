@@ -1,4 +1,8 @@
-/** Selects the log lines that a trace must print, and compares the model's events with them. */
+/**
+ * Selects the log lines that a trace must print, and compares the model's events with them. A trace
+ * reproduces the lines about terms, votes and leaders, such as "a1 became candidate at term 8". It
+ * ignores the lines about replication, because those depend on client writes that etcd does not log.
+ */
 
 import type { ParsedRaftLine } from "#traces/format/raft-lines.ts";
 import type { MemberHistory, RaftLogLine } from "#checker/analysis/logs/history/history.ts";
@@ -59,7 +63,7 @@ export function selectLinesToReproduce({ id, raft, server }: MemberHistory): Log
 
 /**
  * Moves each candidate's own vote to the end of the step that began its campaign, as in the model. Since
- * etcd 3.6, that vote is counted only once it is persisted, and other answers may arrive before:
+ * etcd 3.6, that vote is counted only once it is persisted, and other responses may arrive before:
  *
  *     as logged                                   as the model prints it
  *     a1 […] sent MsgVote request to b2           a1 […] sent MsgVote request to b2

@@ -1,5 +1,5 @@
 /**
- * Lists the faults that may begin now. No line says that a member crashed, was paused or was cut off, so
+ * Lists the faults that may begin now. No line says that a member crashed, was paused or was partitioned, so
  * each fault is inferred from a silence:
  *
  *     a crash        the member's process logs nothing more
@@ -28,7 +28,7 @@ interface Fault {
   readonly kind: "crash" | "isolate" | "pause";
   readonly cost: number;
   readonly targets: readonly MemberIndex[];
-  /** The members that get no client writes after the fault. By default, they are those that it strikes. */
+  /** The members that can get no more client writes after the fault. The default is its targets. */
   readonly cutOff?: readonly MemberIndex[];
 }
 
@@ -185,7 +185,10 @@ function listWaysToSilence(
   return [{ kind: "isolate", cost, ...alone }, pause];
 }
 
-/** A leader that keeps its office through a split logs no election line, but its followers hear from it again. */
+/**
+ * Tests whether a leader survives a split of the network: it logs no election line, and its followers
+ * hear from it again later. No fault of the leader is needed then.
+ */
 const outlastsSplit = (execution: GuidedExecution, leader: MemberIndex): boolean =>
   execution.context.split.size > 0 &&
   execution.getNextLine(leader) === undefined &&

@@ -33,7 +33,10 @@ export function createFirstExecutions(
   return listLeaderTimers(specs, trial).map((each) => createExecution(context, each));
 }
 
-/** A response to the leader's entries that arrives after its term shows that a write was under way. */
+/**
+ * Tests whether a client write was in flight at the start. A line that ignores a delayed MsgAppResp of
+ * the leader's term shows that.
+ */
 function showsWriteInFlight(segment: LogSegment, specs: Specs): boolean {
   const leaderTerm = specs.find(({ role }) => role === "leader")?.term;
   return listSegmentLines(segment).some(

@@ -1,13 +1,13 @@
 /**
- * Takes the steps that the search does not choose. Trying every order of deliveries would never get
- * through a long outage, so after each choice, an execution *settles*:
+ * Takes the steps that the guided search does not branch on. Trying every order of deliveries would
+ * never get through a long outage. So after each choice, the execution runs to quiescence:
  *
  * - It delivers every message that fits the logs.
- * - It makes the client writes that the logged indexes call for (client-writes.ts).
- * - A message that does not fit waits if a later line shows its arrival, and is otherwise lost.
+ * - It makes the client writes that the logged indexes require (client-writes.ts).
+ * - A message that does not fit waits if a later line shows its arrival. Otherwise, it is lost.
  *
- * A message that prints no line can still contradict a later one. For example, a heartbeat must not reset
- * the timer of a member that campaigns three ticks from now.
+ * A message that prints no line can still contradict a later line. For example, a heartbeat must not
+ * reset the timer of a member whose log shows a campaign three ticks from now.
  */
 
 import { dequeueMessage } from "#model/cluster/inbox.ts";
@@ -119,7 +119,10 @@ function growsLogTooFar(execution: GuidedExecution, member: MemberIndex, after: 
   return loggedEnd !== undefined && isAheadOf(newEnd, loggedEnd);
 }
 
-/** A delivery is not to blame for a deadline that was already missed by as much. */
+/**
+ * Tests whether a delivery leaves a member too few ticks to print its next line on time. It does not
+ * count if the member was already that late.
+ */
 function missesDeadline(
   execution: GuidedExecution,
   member: MemberIndex,
@@ -134,7 +137,10 @@ function missesDeadline(
   return earlier === null || deadline.spareTicks < earlier.spareTicks;
 }
 
-/** Members that are cut off together answer each other's pre-votes, which resets no timer, before they time out. */
+/**
+ * Like `missesDeadline`, but looks past responses to pre-votes. Members on one side of a partition log
+ * those before their own campaign, and they do not reset the timer.
+ */
 function delaysLaterCampaign(
   execution: GuidedExecution,
   member: MemberIndex,
@@ -144,7 +150,10 @@ function delaysLaterCampaign(
   return missesDeadline(execution, member, after, later);
 }
 
-/** The votes of a member without a log show only in the candidates' lines. */
+/**
+ * Tests whether a vote response disagrees with what a candidate logs later. If the voter's log is
+ * missing, nothing else constrains its vote.
+ */
 function contradictsLoggedVote(
   execution: GuidedExecution,
   voter: MemberIndex,
@@ -180,7 +189,10 @@ function mustArriveOutdated(execution: GuidedExecution, message: Message): boole
   return lines.length > 0 && countAlike(execution.members[receiver]!, message) <= lines.length;
 }
 
-/** A leader sends a peer that it probes no further entries until the peer's response arrives. */
+/**
+ * Tests whether a response must be delivered now. A leader sends no more entries to a peer that it is
+ * probing until the peer responds, and a later line shows that the peer got more.
+ */
 function unblocksReplication(
   { context, time, members }: GuidedExecution,
   message: Message,
@@ -257,7 +269,7 @@ function lose(
   return execution.apply(receiver, createTransitionWithoutRaftStep(action, after));
 }
 
-/** Tests whether a pending line shows the message's arrival, or the answer to it. */
+/** Tests whether a pending line shows the message's arrival, or the response to it. */
 function isNeededLater(
   execution: GuidedExecution,
   receiver: MemberIndex,

@@ -1,12 +1,13 @@
 /**
- * Searches the cluster model for an execution that prints the lines of a segment (see segments.ts).
+ * Searches the cluster model for an execution that prints the lines of a log segment (see segments.ts).
  *
- * From each execution, the search makes a choice (a tick, a fault or a recovery), and lets the result
- * settle (forced-steps.ts). It is best-first: it goes on from the execution with the lowest cost less progress.
- * A partition costs 5, for example, so it is tried only after the last five ticks have been searched
- * without one. A trace therefore has few faults, but not always the fewest.
+ * From each execution, the search makes a choice (a tick, a fault or a recovery), and then delivers all
+ * messages that fit the logs (forced-steps.ts). It is a best-first search: it continues the execution
+ * whose cost minus progress is lowest. For example, a partition costs 5, so it is tried only after the
+ * last five ticks have been searched without one. A trace therefore has few faults, but not always the
+ * fewest.
  *
- * No one set of assumptions suits all logs, so several searches take turns. Even so, the search is
+ * No single set of assumptions suits all logs, so several searches take turns. Even so, the search is
  * incomplete: a trace may exist although none is found.
  */
 
@@ -169,7 +170,8 @@ function* exploreExecutions(
     const { linkFaults } = execution;
     const progress = measureProgress(execution);
 
-    // A link fault shows only once the execution has settled, which must then queue again at its true cost.
+    // We learn of a delayed or lost message only after computing the execution. It must then queue
+    // again, at its true cost.
     if (linkFaults > next.linkFaults) {
       if (strategy.linkFaultCost === null) continue;
       const cost = next.cost + strategy.linkFaultCost;

@@ -164,7 +164,7 @@ function inferFromFirstMessage(id: string, segment: LogSegment): LoggedMemberSta
 
   const { type, term: receiverTerm, messageTerm: term } = first.fields;
   if (isLeaderMessageType(type)) return isRejoin ? leading(term) : {};
-  // A response with a higher term comes from a member that has campaigned in vain.
+  // Only a member that has campaigned without winning sends a response with a higher term.
   if (type !== "MsgVote") return { term, vote: id, lead: noMemberId };
 
   // A follower's first campaign would be for the very next term.

@@ -1,4 +1,7 @@
-/** Follows a member's term, vote and leader through its lines, to know its state when a segment begins. */
+/**
+ * Tracks a member's term, vote and leader through its log lines, so that we know its state when a
+ * segment begins. For example, after "cast MsgVote for a1 at term 8", the term is 8 and the vote is a1.
+ */
 
 import { noMemberId } from "#checker/analysis/logs/history/identifiers.ts";
 import type { LogLineToReproduce } from "./expected-lines.ts";

@@ -1,12 +1,14 @@
 /**
- * Answers questions about the lines that an execution has yet to print, which are called *pending*. For
- * example, this pending line shows that a1's request must not be lost, that a1 and b2 must be connected
- * then, and that both their Raft logs must grow to index 95 and no further:
+ * Looks ahead at the lines that an execution has yet to print, which we call pending. Without that, the
+ * search would notice a wrong step only many steps later. For example:
  *
  *     b2 [logterm: 7, index: 95, vote: 0] cast MsgVote for a1 [logterm: 7, index: 95] at term 8
  *
- * The answers only steer the search. A wrong one can make it fail, but cannot cause a false match.
- * deadlines.ts answers the questions about timers.
+ * While this line is pending, we know that a1's request must not be lost, that a1 and b2 must be
+ * connected by then, and that both their Raft logs must grow to index 95 and no further.
+ *
+ * These predictions only steer the search. A wrong one can make it fail, but cannot cause a false
+ * match. deadlines.ts makes the predictions about timers.
  */
 
 import type { Member } from "#model/cluster/member.ts";
@@ -70,7 +72,10 @@ export class LookAhead {
     return this.#members[member]?.lines?.[time.cursors[member]!];
   }
 
-  /** Returns the same time, as if a member had printed the answers to pre-votes that are its next lines. */
+  /**
+   * Returns a copy of `time` in which a member has already printed the responses to pre-votes that are
+   * its next lines.
+   */
   skipPreVoteResponses(time: ExecutionTime, member: MemberIndex): ExecutionTime {
     const lines = this.#members[member]!.lines ?? [];
     let cursor = time.cursors[member]!;
@@ -123,7 +128,7 @@ export class LookAhead {
     );
   }
 
-  /** Lists the pending lines in which candidates receive a voter's answer for a term. */
+  /** Lists the pending lines in which a candidate receives `voter`'s response for a term. */
   listVotesOf(time: ExecutionTime, voter: MemberIndex, term: number): LoggedArrival[] {
     return this.messages.arrivals.filter(
       (arrival) =>

@@ -1,4 +1,9 @@
-/** A position in one member's election and restart lines, while the logs are split into segments. */
+/**
+ * Tracks one member while split-segments.ts reads the lines of all members in causal order. A cursor
+ * knows the member's next line, the state that its earlier lines show, and the lines that it has added
+ * to the current segment. For example, after "a1 became candidate at term 8", the state is term 8, with
+ * a vote for a1 and no leader.
+ */
 
 import { omit } from "es-toolkit";
 

@@ -51,7 +51,8 @@ function listResumptions(execution: GuidedExecution, member: MemberIndex): Choic
     next.time = resumedAt;
     return next.take(member, "resume");
   };
-  // A member that waits for its disk handles messages, but does not tick. It keeps its lease that way.
+  // A member whose disk stalls handles messages without ticking, and so keeps its lease. We model that
+  // by resuming it for one delivery, and pausing it again.
   const respondWithoutTicking = (next: GuidedExecution): boolean => {
     resume(next);
     runToQuiescence(next);

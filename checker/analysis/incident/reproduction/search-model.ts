@@ -1,6 +1,8 @@
 /**
- * The cluster in which a trace is searched for. Its network and its faults are unbounded, because the
- * search limits them by their cost instead. The saved trace gets the bounds that it turns out to need.
+ * Configures the model in which we search for a matching trace. We do not know in advance how many
+ * crashes or lost messages the logs need, so its network and its fault budgets are unbounded. The
+ * search limits faults by their cost instead, and record-execution.ts then finds the tightest bounds
+ * for the saved trace.
  */
 
 import {

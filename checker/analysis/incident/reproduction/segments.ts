@@ -1,14 +1,15 @@
 /**
- * A *segment* is the part of the logs that one trace reproduces: from a restart or a disruption until
- * the members agree on a leader again.
+ * Defines a segment, which is the part of the logs that one trace reproduces. It runs from a restart or
+ * a disruption until the members agree on a leader again:
  *
  *     10:00:00  a1 is starting a new election at term 7       a segment begins
  *     10:00:00  b2 […] cast MsgVote for a1 […] at term 8
  *     10:00:00  raft.node: b2 elected leader a1 at term 8     and ends
  *     14:30:00  newRaft c3 [peers: [], term: 8, …]            the next one begins
  *
- * etcd logs neither client writes nor heartbeats, so the hours between two segments cannot be
- * reconstructed. split-segments.ts finds the segments. This file defines them, and cuts them further.
+ * One trace cannot cover the whole log, because etcd logs neither client writes nor heartbeats in the
+ * hours between two segments. split-segments.ts finds the segments, and this file has helpers to
+ * shorten or extend one.
  */
 
 import { partition } from "es-toolkit";
@@ -102,7 +103,7 @@ const beforeAllLines = -1;
 
 /**
  * Lets a segment that begins with a restart begin just before it, or returns null for any other.
- * etcd delivers the messages that it queued as soon as a peer connects. The reply can then depose a leader
+ * etcd delivers the messages that it queued as soon as a peer connects. The reply can then disrupt a leader
  * before its next heartbeat, which no execution can match if it starts with an empty network.
  */
 export function beginBeforeRestart(segment: LogSegment): LogSegment | null {

@@ -1,12 +1,14 @@
 /**
- * Recognizes a *split*: a partition with several members on each side. Here d4 and e5 reach each other, long
- * before a line shows any contact with the leader:
+ * Recognizes a split, which is a partition with several members on each side. Here, d4 and e5 reach
+ * each other long before any line shows contact with the leader a1:
  *
  *     10:00:01  e5 […] rejected MsgVote from d4 […] at term 8
  *     10:00:05  a1 [term: 7] received a MsgAppResp message with higher term from e5 [term: 9]
  *
- * The model can cut off only single members, so a split becomes lost messages. Each link that begins to lose them
- * is costly, and a split has up to twelve. So one search takes those for granted. That cannot cause a false match.
+ * The model can isolate only single members, so it must represent a split by lost messages on up to
+ * twelve links. The search would find that far too costly. So one of its strategies assumes the split,
+ * and loses those messages for free. A wrong guess can make that strategy fail, but cannot cause a
+ * false match.
  */
 
 import type { Scenario } from "#model/cluster/scenarios/scenarios.ts";

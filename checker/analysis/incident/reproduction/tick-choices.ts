@@ -88,7 +88,10 @@ function guessTickCycle({ members, context }: GuidedExecution): MemberIndex[] {
   return [...leaders, ...voters, ...candidates.map(({ member }) => member), ...leaseHolders];
 }
 
-/** Whether a tick chooses the random timeout to expire. The longest one expires without being chosen. */
+/**
+ * One way in which a tick can go. `fires` makes the random election timeout expire in this tick. The
+ * longest possible timeout expires even without it.
+ */
 interface Outcome {
   readonly fires: boolean;
   readonly cost: number;

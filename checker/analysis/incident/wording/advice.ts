@@ -1,6 +1,6 @@
 /**
- * Describes a change of settings in two parts. The *fix* says what to change, and stands at the top of the report.
- * The *steps* say how to get there, and follow the timeline:
+ * Describes a change of settings in two parts. The fix says what to change, and stands at the top of
+ * the report. The steps say how to apply it safely:
  *
  *     Fix  Enable PreVote, so that a member raises its term only if it could win.
  *          Set --pre-vote on every member.
@@ -8,11 +8,13 @@
  *     2. Restart one member at a time with --pre-vote, and the leader last.
  *     3. Before each restart, wait until every member is healthy, …
  *
- * The way to a change can do more harm than the outage did. For example, the first member that restarts with
- * shorter timers and without PreVote can block all elections. So advice.test.ts checks the states on the way
- * to each {@link AdvisedChange}, and safeguards.test.ts demands each precaution in these texts.
+ * Applying a change can do more harm than the outage did. For example, the first member that restarts
+ * with shorter timers and without PreVote can block all elections. So advice.test.ts model-checks the
+ * intermediate states of each {@link AdvisedChange}, and safeguards.test.ts requires each precaution in
+ * these texts.
  *
- * What an upgrade requires besides that is left to etcd's own guides, which change with its releases.
+ * For the other requirements of an upgrade, we point to etcd's own guides, which change with each
+ * release.
  */
 
 import { findVariant } from "#checker/analysis/incident/explain/models.ts";
@@ -30,7 +32,10 @@ export type AdvisedChange =
   | { readonly kind: "longerTimers"; readonly member: string }
   | { readonly kind: "upgrade" | "equalTimers" | "defaultTimers" };
 
-/** Who has no leader when the logs end. No member is healthy without one, so the steps cannot begin yet. */
+/**
+ * Says who has no leader when the logs end. The steps require a healthy cluster, so they cannot begin
+ * until that is resolved.
+ */
 export type MissingLeader =
   /** This member keeps the cluster without a leader, until it restarts with the change. */
   | { readonly kind: "blocked"; readonly member: string }
@@ -63,7 +68,10 @@ export function describeChanges(
   };
 }
 
-/** A flag that etcd ignores leaves the fault in place, and one that it refuses keeps the member down. */
+/**
+ * This step comes first because a mistake is easy: an ignored flag changes nothing, and a rejected one
+ * keeps the member down.
+ */
 const whereToSet =
   "Make the change where the member is configured today: in flags, in ETCD_ variables or in its --config-file. etcd ignores flags if it has a config file, and does not start if a flag repeats a variable.";
 
@@ -118,7 +126,7 @@ const untilHealthy =
   "until every member is healthy, has the leader's log, and has heard from it again";
 
 /**
- * The order and the wait are those that `check --from` searches. A restart while another member is cut off
+ * The order and the wait are those that `check --from` searches. A restart while another member is partitioned
  * takes the quorum away, and a mixture of old and new members keeps the fault.
  *
  * @param all - The changes that are advised together, including this one.

@@ -1,7 +1,7 @@
 /**
  * Describes the cause of an outage, and the settings that had a part in it. For example:
  *
- *     c timed out and got a higher term (4 > 3), which deposed the leader, a.
+ *     c rejoined with a higher term (4 > 3), which forced the leader, a, to step down.
  *     PreVote is off on c, but on at a and b.
  */
 
@@ -150,7 +150,10 @@ function describeDisruption(disruption: Disruption): Statement {
   );
 }
 
-/** A firewall can refuse connections too, so a refusal is not called an exit. */
+/**
+ * Says which members were missing from the quorum. We say "exited" only if a member logged that itself,
+ * because a firewall can refuse connections too.
+ */
 function describeLostQuorum(downtimes: readonly Downtime[], outage: ExplainedOutage): Statement {
   const [refusing, exited] = partition(
     downtimes,

@@ -1,5 +1,5 @@
 /**
- * Describes the *reports* of members that they cannot reach a peer. For example:
+ * Describes the members' reports that they cannot reach a peer. Similar reports share a sentence:
  *
  *     a closed or refused connections from b and c at 10:41:07.
  *     a and b lost contact with c and d between 10:41:07 and 10:41:09.
@@ -78,9 +78,12 @@ function describeAlike(reports: readonly Report[], repeated: readonly Report[]):
   return citeFacts(text + quoteErrors(failures, reports), uniq([...reports, ...failures]));
 }
 
-/** Returns a sentence with a space before it, or nothing. It gives peers and times only if `reports` have others. */
+/**
+ * Returns a text such as ` The error was "i/o timeout".`, or "" if there is no error. It names the
+ * peers and times of the errors only if they differ from those of `reports`.
+ */
 function quoteErrors(failures: readonly Report[], reports: readonly Report[]): string {
-  // An error can name the time at which it occurred.
+  // Ignore digits when comparing, because the same error can contain different times.
   const distinct = uniqBy(failures, ({ error }) => error!.replaceAll(/\d+/g, ""));
   const quotes = distinct.map(({ error }) => `"${shortenMessage(error!)}"`);
   if (quotes.length === 0) return "";

@@ -1,10 +1,11 @@
 /**
- * Says what else the members logged around the start of an outage. For example:
+ * Describes what else the members logged around the start of an outage. For example:
  *
  *     a closed or refused connections from b and c at 10:41:07.
  *     a restarted at 10:41:31.
  *
- * We draw no conclusion from these, but a reader can: here, a was killed.
+ * These lines do not prove a cause, so we only report them. A reader who knows the cluster can often
+ * conclude more: here, a was probably killed.
  */
 
 import { compact, difference, isEqual, isSubsetWith, uniq, uniqBy } from "es-toolkit";
@@ -78,7 +79,7 @@ export function describeContext(outage: ExplainedOutage, logs: Logs): Statement[
 /** Tests whether a leader fell silent or lost its quorum, and no line tells why. */
 export function isCauseUnknown(outage: ExplainedOutage, logs: Logs): boolean {
   const { cause, evidence, formerLeader } = outage;
-  // The warnings quote a stall whose writer is unknown.
+  // A stall of an unidentified member may be the cause. It is quoted among the warnings.
   const isQuoted = logs.history.unattributed.some(({ event }) => event.kind === "stalled");
   const needsEvidence = isSilenceOf(formerLeader, cause) || cause.kind === "leaderHeardNoQuorum";
   const isShown = evidence.length > 0 || describeAdditions(outage, logs).length > 0;
@@ -136,7 +137,10 @@ function askForLogs(outage: ExplainedOutage, { order }: Logs): Statement[] {
   return [citeFacts(`If the log of ${witness} goes on until that time, add the rest.`, [])];
 }
 
-/** A new voter raises the quorum at once, even if it never starts. */
+/**
+ * Reports a member that was added just before the quorum was lost. A new voter raises the quorum at
+ * once, even if it never starts.
+ */
 function describeAdditions(outage: ExplainedOutage, logs: Logs): Statement[] {
   const { cause, trigger, formerLeader } = outage;
   if (cause.kind !== "noQuorum" && cause.kind !== "leaderHeardNoQuorum") return [];
@@ -161,7 +165,10 @@ function describeUnseenStart(outage: ExplainedOutage, logs: Logs): Statement[] {
   ];
 }
 
-/** The exits during the outage are in its story. */
+/**
+ * Reports the members that were already down when the outage began. Later exits appear among its
+ * phases.
+ */
 function describeEarlierExits({ first, trigger }: Outage, logs: Logs): Statement[] {
   return listExits(logs.downtimes, first.timeMs, trigger.timeMs)
     .filter((exit) => exit !== first)
@@ -173,8 +180,8 @@ function describeEarlierExits({ first, trigger }: Outage, logs: Logs): Statement
 }
 
 /**
- * A member can hang in its shutdown, so that it stops serving long before its last line. One that has
- * connected to a peer since may have restarted.
+ * Reports the members that were asked to stop before the outage, but logged no exit. A shutdown can
+ * hang, so such a member may have stopped serving long before its last line.
  */
 function describeUnfinishedStops({ first, trigger }: Outage, logs: Logs): Statement[] {
   const earlier = logs.facts.slice(0, logs.facts.indexOf(first));
@@ -220,7 +227,7 @@ function describeLeaderAfterwards({ trigger, formerLeader }: Outage, logs: Logs)
 export function listReportsAround(outage: ExplainedOutage, logs: Logs): Report[] {
   const { cause, isOngoing, last, timeoutMs } = outage;
   if (cause.kind === "handover") return [];
-  // A member that rejoins was cut off before it began to campaign. A majority can die long before the trigger.
+  // A member that rejoins was partitioned before it began to campaign. A majority can die long before the trigger.
   const startMs =
     cause.kind === "disruption"
       ? cause.before[0]!.timeMs - maxQuietTimeouts * timeoutMs

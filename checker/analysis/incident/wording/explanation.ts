@@ -1,4 +1,8 @@
-/** Puts an analysis into words. The result is plain data, which the screen, the page and `--json` all show. */
+/**
+ * Builds the report of `incident` from an analysis: its headline, such as "etcd 3.1.4: no stable leader
+ * for 13 s after mn-1 rejoined", and its lists of statements. The other files in this folder each write
+ * one section. The result is plain data, which the terminal, the HTML report and `--json` all show.
+ */
 
 import { compact, sumBy } from "es-toolkit";
 
@@ -46,16 +50,19 @@ export function describeAnalysis(analysis: Analysis, search: MatchResult | null)
   const { history } = logs;
   const match = search?.kind === "found" ? search : null;
 
-  const missingLines = listMissingLines(history);
   const { violations, unknownReason } = findInvariantViolationsInLogs(history);
+  const unexplained = listUnexplained(analysis, violations);
+
+  const missingLines = listMissingLines(history);
   const isUndecided = violations.length === 0 && unknownReason !== null;
   if (isUndecided) missingLines.push(citeFacts(`${unknownReason}.`, []));
   missingLines.push(...describeEffectsOfGaps(analysis));
-  // Unlike a gap, these do not show where the lines are missing.
+  const seemsHealthy = outages.length === 0 && withheld.length === 0 && unexplained.length === 0;
+  if (seemsHealthy && !isFiltered) missingLines.push(...listSignsOfUnseenOutage(logs));
+
+  // These signs show that lines are missing, but not where. So no outage's length can be trusted.
   const lacksLines = isUndecided || findUnloggedMessage(history.members) !== undefined;
-  const unexplained = listUnexplained(analysis, violations);
-  if (outages.length + withheld.length + unexplained.length === 0 && !isFiltered)
-    missingLines.push(...listSignsOfUnseenOutage(logs));
+
   const circumstances =
     outage === null ? [] : [...describeContext(outage, logs), ...describeLaterPreVote(analysis)];
   const evidence = outage && describeEvidence(outage);

@@ -1,9 +1,12 @@
 /**
- * Chooses the advice. It concerns only elections: a slow disk, PreVote, the timers, or an upgrade. It never says
- * which member to start, remove or restore, because logs do not show who has the data.
+ * Chooses the advice for an outage. For example, if a rejoining member disrupted the leader, we advise
+ * PreVote, or an upgrade if the release has no such flag.
  *
- * A setting needs restarts, which can do harm. So all advice on settings is a {@link AdvisedChange}, which advice.ts
- * words together with the steps that lead to it safely.
+ * We never say which member to start, remove or restore, because logs do not show which member has the
+ * data.
+ *
+ * A new setting needs restarts, which can cause another outage. So each such advice is an {@link
+ * AdvisedChange}, which advice.ts describes together with the steps to apply it safely.
  */
 
 import { compact, uniq } from "es-toolkit";
@@ -56,7 +59,7 @@ function adviseOnDisks(analysis: Analysis): string | null {
  */
 function listDiskStalls({ outage, logs }: Analysis, end: "trigger" | "last"): Fact[] {
   if (outage === null || outage.cause.kind === "handover") return [];
-  // The reply that deposes a leader is sent only after the wait.
+  // The reply that forces a leader to step down is sent only after the wait.
   const startMs =
     outage.cause.kind === "disruption" ? findEarliestFaultMs(outage) : outage.first.timeMs;
   const stalls = [...outage.evidence, ...listStalls(startMs, outage[end].timeMs, logs)];
@@ -67,7 +70,10 @@ function listDiskStalls({ outage, logs }: Analysis, end: "trigger" | "last"): Fa
   return isDecisive ? ofDisks : [];
 }
 
-/** The last settings count, since they may have been fixed. */
+/**
+ * Advises on the settings at the end of the logs, because the operator may have fixed them since the
+ * outage.
+ */
 function adviseOnSettings(analysis: Analysis): Advice {
   const { logs, differences } = analysis;
   const latest = resolveSettings(Infinity, logs);
@@ -119,7 +125,11 @@ function chooseWayToPreVote(latest: Settings): AdvisedChange {
   };
 }
 
-/** Unless one restart makes the timers equal, the way can lead through one fast member among slow ones. */
+/**
+ * Chooses how to make the timers equal. If that takes several restarts, one member may for a while have
+ * a shorter timeout than the rest, which can block all elections. That way therefore requires PreVote
+ * first.
+ */
 function chooseWayToEqualTimers(
   fastMembers: string[],
   latest: Settings,
@@ -159,7 +169,7 @@ function findBlockingMember(
 function listDisruptors(analysis: Analysis): string[] {
   const { outage, pending } = analysis;
   const disruptors = pending.map(({ member }) => member);
-  // PreVote is no answer to a lost quorum or a slow disk, even if it would have shortened the last election.
+  // PreVote does not fix a lost quorum or a slow disk, even if it would have shortened the last election.
   if (outage === null || ["noQuorum", "leaderHeardNoQuorum"].includes(outage.cause.kind))
     return disruptors;
   const disruption = outage.cause.kind === "disruption" ? outage.cause : null;

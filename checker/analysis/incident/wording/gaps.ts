@@ -1,6 +1,10 @@
 /**
- * Lists the *gaps*: the signs that etcd has logged more than was read. A missing line may be the one that
- * names a leader, or the loss of one. So with a gap, no all-clear is given.
+ * Writes the report's section "Missing", which lists the signs that etcd logged more than we have read:
+ *
+ *     A term jumps, so lines are missing before this one. [a.log:90]
+ *
+ * A missing line may be the one that names a leader, or the loss of one. So if this section is not
+ * empty, the report never says that all is well, and the exit code is 3.
  */
 
 import { compact, takeRightWhile, uniq } from "es-toolkit";
@@ -101,7 +105,7 @@ export function listMissingLines(history: LogHistory): Statement[] {
   return gaps;
 }
 
-/** Says what the gaps have cost. */
+/** Says which outages were cut short or dropped because of gaps in the logs. */
 export function describeEffectsOfGaps({ outage, withheld }: Analysis): Statement[] {
   const gaps: Statement[] = [];
   if (outage?.lastBeyondGap !== undefined) {
@@ -156,27 +160,24 @@ export const listSignsOfUnseenOutage = (logs: Logs): Statement[] =>
       ]
     : [];
 
-/** A quiet leader's log need not say that it leads, so its exit opens no outage. */
+/**
+ * Warns if a quorum is down at the end of the logs. If no line says who led, the leader's exit has not
+ * been recognized as an outage.
+ */
 function findMissingQuorum(logs: Logs): Statement[] {
   const gone = logs.downtimes.filter(({ endMs }) => endMs === Infinity);
-  if (
-    !leaveNoQuorum(
-      gone.map(({ member }) => member),
-      Infinity,
-      logs,
-    )
-  )
-    return [];
+  const members = gone.map(({ member }) => member);
+  if (!leaveNoQuorum(members, Infinity, logs)) return [];
+
   const text = `${formatMembers(gone)} exited or refused connections, but no line shows what became of the leader.`;
-  return [
-    citeFacts(
-      text,
-      gone.map(({ evidence }) => evidence),
-    ),
-  ];
+  const evidence = gone.map((downtime) => downtime.evidence);
+  return [citeFacts(text, evidence)];
 }
 
-/** Members that have lost their disks look like a new cluster, until the log of another shows the old one. */
+/**
+ * Warns about members that started without data, unless all members did. Members that have lost their
+ * disks look like a new cluster, and only another member's log can show the difference.
+ */
 function findStartsWithoutData({ history, facts, listFacts, nameOf }: Logs): Statement[] {
   const empty = listFacts("started").filter(({ term }) => term === 0);
   if (empty.length >= history.members.length + history.absent.length) return [];
@@ -199,7 +200,10 @@ const wasAdded = (id: string, { members }: LogHistory): boolean =>
       member.id !== id && member.server.some((line) => readAddedMember(line, member) === id),
   );
 
-/** Logs that end right after a start lose no leader, but they never had one. */
+/**
+ * Warns if members started, but no line names a leader. No leader was lost then, yet the cluster may be
+ * down.
+ */
 function findStartsWithoutLeader({ facts, listFacts }: Logs): Statement[] {
   const starts = listFacts("started");
   if (starts.length === 0 || facts.some((fact) => leaderOf(fact) !== null)) return [];

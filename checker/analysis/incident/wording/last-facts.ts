@@ -103,8 +103,9 @@ function describeLineWithoutFact(line: LogLine): string | null {
 }
 
 /**
- * A leader that is being stopped still hands over, and follows its successor for a moment. But if no line
- * shows its exit, the later lines may be those of its next process.
+ * Returns a member's last fact about its role. If it exited, that is the request to stop, although a
+ * leader then still transfers its leadership and follows its successor. Without an exit, such later
+ * lines may be from its next process, and so they count.
  */
 function findLastFact(own: readonly Fact[]): FactOf<(typeof kinds)[number]> | undefined {
   const events = selectFacts(own, "started", "stopped", "exited", "failed");

@@ -1,4 +1,10 @@
-/** Describes the result of the search for a trace, and every guess on which the report rests. */
+/**
+ * Describes whether the model could reproduce an outage, and lists the guesses that the report rests
+ * on:
+ *
+ *     Checked  The model reproduces all 111 election log lines from 10:41:09 to 10:41:32.
+ *     Assumed  The election timeout is 1.5 s (estimated from the logs).
+ */
 
 import { compact, uniq } from "es-toolkit";
 

@@ -1,4 +1,12 @@
-/** Describes the table "What would have helped", and what it rests on. */
+/**
+ * Turns the model checker's results into the table "What would have helped", with its assumptions:
+ *
+ *     What would have helped                worst case  mean outage  99th percentile
+ *       etcd 3.1.4, as it was               livelock          3.6 s            9.7 s
+ *       PreVote, added as the outage began  1 round           2.1 s            3.0 s
+ *
+ * The worst case comes from an exhaustive search, and the times from a simulation.
+ */
 
 import { compact, pick, sumBy } from "es-toolkit";
 
@@ -86,7 +94,9 @@ function describeWorstCase({
   return { verdict: "holds", worstCase: worst.bound === "exact" ? count : `≤ ${count}` };
 }
 
-/** An invariant that no execution puts to the test is no evidence of safety, so some other must hold. */
+/**
+ * Combines the safety results. A vacuous invariant proves nothing, so at least one other must hold.
+ */
 function judgeSafety(mitigations: readonly CheckedMitigation[]): {
   verdict: MitigationTable["safety"];
   text: string;
@@ -99,13 +109,17 @@ function judgeSafety(mitigations: readonly CheckedMitigation[]): {
   const tested = results.filter(({ verdict }) => verdict !== "vacuous");
   if (tested.length === 0)
     return { verdict: "unknown", text: "No execution exercises the safety properties." };
-  // The table has no place for a proof's bound, and its searches have instant messages, which need none.
+  // A proof that bounds the number of new entries is not enough, because the table cannot state that
+  // bound.
   if (tested.every((result) => result.verdict === "holds" && !boundsNewEntries(result)))
     return { verdict: "holds", text: "Safety holds." };
   return { verdict: "unknown", text: "Safety is unknown." };
 }
 
-/** A search may end at its first livelock. Only a picture shows that it has gone on to the last state. */
+/**
+ * Says how much of the state space was searched. A search may stop at its first livelock, unless it
+ * must go on to draw the whole state space.
+ */
 function describeExtent({ stableLeader: { verdict, picture } }: CheckedMitigation): string {
   if (picture !== undefined) {
     const states = formatWithThousandsSeparators(

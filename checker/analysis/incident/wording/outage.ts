@@ -1,4 +1,7 @@
-/** Sums up an outage, as in "no stable leader for 13 s after mn-1 rejoined". */
+/**
+ * Summarizes an outage for the report's headline and its list of outages. For example: "no stable
+ * leader for 13 s after mn-1 rejoined", or "c had no leader for at least 24 s, until its log ends".
+ */
 
 import type { Logs } from "#checker/analysis/incident/explain/logs.ts";
 import {
@@ -54,7 +57,10 @@ export function summarizeOutage(
 /** Above this, `formatDuration` itself leaves out the fraction of a second. */
 const maxFractionalMs = 20_000;
 
-/** A length has no more precision than the timestamps. */
+/**
+ * Formats a length with no more precision than the timestamps have: "13 s", and not "13.0 s", if they
+ * are in whole seconds.
+ */
 function describeLength({ ms, isExact }: Length, outage: Outage): string {
   if (!isExact) {
     if (ms >= outage.timeoutMs / 2) return `at least ${formatDuration(ms)}`;

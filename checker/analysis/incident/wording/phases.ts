@@ -1,13 +1,14 @@
 /**
- * Tells what happened in an outage. Hundreds of lines repeat a few patterns, so each pattern of one
- * member becomes one *phase*. One that repeats, and costs the others time, is a *loop*:
+ * Writes the report's section "What happened". An outage can have hundreds of lines that repeat a few
+ * patterns, so we summarize each pattern of one member as a phase. A phase that repeats and delays the
+ * other members is called a loop:
  *
- *     05:51:09-14  Loop 1: The higher term in mn-1's replies deposed 3 leaders. …
+ *     05:51:09-14  Loop 1: The higher term in mn-1's replies forced 3 leaders to step down. …
  *     05:51:15-20  Loop 2: mn-1 lost 3 elections, in which mn-0 and sn-2 rejected its stale log. …
  *     05:51:22     mn-0 timed out and won term 159 in election round 9.
  *
- * Timestamps in whole seconds leave it open which campaign a refusal answers. A matching trace settles
- * that, so its order is used if there is one. Its steps that print nothing are guesses, and are not told.
+ * With timestamps in whole seconds, it can be unclear which campaign a rejection belongs to. If a trace
+ * of the model matches the logs, we therefore order the facts as that trace does.
  */
 
 import { sortBy, uniqBy } from "es-toolkit";
@@ -33,7 +34,7 @@ export interface Phase {
   readonly facts: readonly Fact[];
   /** The lines that show something besides the facts. */
   readonly lines?: readonly LogLine[];
-  /** For a loop, its label in a chart, and whether leaders are deposed in it. */
+  /** For a loop, its label in a chart, and whether leaders are forced to step down in it. */
   readonly loop?: { readonly label: string; readonly deposes: boolean };
 }
 
@@ -111,7 +112,8 @@ function describeForcedStepDowns(
   const facts = sortBy([...stepDowns, ...ignored], ["timeMs"]);
   const isBetweenStepDowns = ({ timeMs }: Fact) =>
     stepDowns[0]!.timeMs <= timeMs && timeMs < stepDowns.at(-1)!.timeMs;
-  // Had they taken on its term, its next reply would have deposed nobody.
+  // Ignoring its requests explains the loop: if the voters had adopted its term, its next reply would
+  // have been harmless.
   const result = ignored.some(isBetweenStepDowns) ? ", so its term stayed ahead" : "";
   const lease =
     ignored.length === 0

@@ -1,4 +1,9 @@
-/** Builds *statements*. All that `incident` says about logs is one: a text, and the lines that show it. */
+/**
+ * Builds the statements of a report, and formats their times and citations. A statement is a sentence
+ * together with the log lines that prove it:
+ *
+ *     The leader, a, was stopped at 10:41:08. [a.log:90]
+ */
 
 import { basename } from "node:path";
 
@@ -14,7 +19,10 @@ import { formatTimeOfDay } from "#checker/analysis/logs/history/timestamps.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
 import { formatDuration, formatList } from "#traces/util/format.ts";
 
-/** Names and quotes come from the logs, so a text may hold characters that would control a terminal. */
+/**
+ * Creates a statement. Control characters are escaped, because names and quotations come from untrusted
+ * logs.
+ */
 export const citeLines = (
   text: string,
   lines: readonly { readonly location: SourceLocation; readonly text: string }[],

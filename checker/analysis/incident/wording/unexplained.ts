@@ -1,11 +1,11 @@
 /**
- * Collects what the logs show besides elections:
+ * Writes the report's section "Not explained", which quotes problems other than elections:
  *
  *     cp1 was restored from a snapshot.
  *     etcd exited: "walpb: crc mismatch"
  *
- * These lines are quoted, and never interpreted. What to do about them depends on the state of the data,
- * which logs do not show reliably, and wrong advice can destroy the last copy.
+ * We give no advice on these. The right repair depends on the state of the data, which logs do not show
+ * reliably, and wrong advice can destroy the last copy.
  */
 
 import { compact, uniqBy } from "es-toolkit";

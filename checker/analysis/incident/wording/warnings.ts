@@ -1,7 +1,11 @@
 /**
- * Describes what an operator should know besides the outage: a disruption that is yet to come, a routine
- * removal, a crash loop, and each stall and lost connection that the rest of the report leaves out.
- * `grep` would find those, so we must not hide them.
+ * Writes the report's warnings: trouble that is not part of the explained outage. For example:
+ *
+ *     b reported at 10:52:03 that it had waited for its disk for 2.1 s.
+ *
+ * They cover a disruption that is yet to come, a routine removal, a crash loop, and each stall or lost
+ * connection that no other section mentions. An operator would find those with grep, so we must not
+ * hide them.
  */
 
 import { intersection, minBy, uniq, uniqBy } from "es-toolkit";
@@ -37,7 +41,7 @@ import {
 } from "./statement.ts";
 import { quoteRemovals } from "./unexplained.ts";
 
-/** @param told - The other statements of the report. */
+/** @param reported - The other statements of the report. */
 export function listWarnings(analysis: Analysis, reported: readonly Statement[]): Statement[] {
   const { pending, outages, outage, longerStalls, logs } = analysis;
   const citedLines = new Set(reported.flatMap(({ lines }) => lines.map(identifyLocation)));
@@ -113,7 +117,10 @@ function listLosses(logs: Logs): Loss[] {
 /** A connection that stays silent is given up after five seconds. Twice that allows for a slow start. */
 const settlingMs = 10_000;
 
-/** After any start, connections are replaced. */
+/**
+ * Tests whether a lost connection is merely due to a restart, after which members replace their
+ * connections.
+ */
 function isAboutStart({ reports: [report], endMs }: Loss, logs: Logs): boolean {
   if (precedesLogOfPeer(report, endMs, logs)) return true;
 
@@ -134,7 +141,10 @@ function precedesLogOfPeer({ peer, timeMs }: Report, endMs: number, logs: Logs):
   return isDue && endMs <= first.timeMs + settlingMs;
 }
 
-/** A link that flaps is lost thousands of times. */
+/**
+ * Keeps the first and the last loss of each link, because a flapping link can be lost thousands of
+ * times.
+ */
 function selectFirstAndLast(losses: readonly Loss[]): Loss[] {
   const byLink = Map.groupBy(losses, ({ reports: [{ member, peer }] }) => `${member} ${peer}`);
   const selected = [...byLink.values()].flatMap((own) =>

@@ -1,4 +1,9 @@
-/** Describes the results of a linearizability check, for both the terminal and the HTML timeline. */
+/**
+ * Describes the result of a linearizability check, for both the terminal and the HTML timeline:
+ *
+ *     The first operation that cannot be linearized is read 1 by process 1, completed on line 6.
+ *     The only possible value there was 2.
+ */
 
 import type {
   ClientOperation,

@@ -181,7 +181,7 @@ function chooseNextLine(
   const candidates = ready.length > 0 ? ready : heldBack;
   const earliest = candidates.reduce((best, line) => (isBefore(line, best) ? line : best));
 
-  // Which request a line about a lease answers is a guess, which must not hold a log back for long.
+  // Which request a line about a lease refers to is a guess, which must not hold a log back for long.
   const overdue = heldBack.find(
     ({ line, ms }) =>
       line.source === "raft" &&

@@ -1,6 +1,8 @@
 /**
- * Types for the parsed logs of a cluster, which are the input of `quorate incident` and `quorate
- * validate`.
+ * Defines the result of parsing a cluster's logs, which is the input of `quorate incident` and `quorate
+ * validate`. A {@link LogHistory} has a {@link MemberHistory} for each member. That has two lists of
+ * lines: those of the Raft library, such as "a1 became leader at term 7", and those of the etcd server
+ * around it, such as "peer b2 became active".
  */
 
 import type { SourceLocation } from "#traces/files/location.ts";

@@ -1,4 +1,8 @@
-/** Determines from the logs of all members how many voters there were, and whose logs are missing. */
+/**
+ * Determines how many voters the cluster had, and whose logs are missing. Users often give only some of
+ * the logs, but we need the cluster's size to tell whether two exits cost the quorum. Lines such as
+ * `switched to configuration voters=(a1 b2 c3)` and the recipients of vote requests reveal it.
+ */
 
 import type { MemberAlias, MemberHistory, MemberWithoutLog } from "./history.ts";
 import { noMemberId } from "./identifiers.ts";

@@ -1,7 +1,12 @@
 /**
- * Matches each line that logs a received message with the sender's lines for that message. These
- * edges determine the offsets of the clocks, so they must follow from terms alone. The diagram and
- * the search for a trace share {@link readReceipt}, but also guess senders from the corrected times.
+ * Matches each line that logs a received message with the sender's line for that message:
+ *
+ *     a1.log   a1 […] sent MsgVote request to b2 at term 8
+ *     b2.log   b2 […] cast MsgVote for a1 […] at term 8
+ *
+ * The first line must have been written before the second, whatever their timestamps say. We use these
+ * edges to estimate the offsets between clocks, so they must follow from IDs and terms alone, and never
+ * from times.
  */
 
 import { isLeaderMessageType } from "#traces/format/election-events.ts";

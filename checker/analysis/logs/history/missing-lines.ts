@@ -118,7 +118,10 @@ function lacksTopic(member: MemberHistory, besideCuts: ReadonlySet<RaftLogLine>)
   return [...expected].some((topic) => !hasLineOfKind(member, ...kindsByTopic[topic]));
 }
 
-/** Only at a start does a member become a follower at term 0, or at a term in which it already is one. */
+/**
+ * Tests whether a log has a line that only a start can print: "became follower" at term 0, or at a term
+ * in which the member already is a follower.
+ */
 function showsStart({ raft }: MemberHistory, besideCuts: ReadonlySet<RaftLogLine>): boolean {
   let followerTerm = 0;
   // The last line may be the end of an excerpt.
@@ -142,7 +145,10 @@ function countVoters({ raft }: MemberHistory): number {
   return hasCampaign && peers.length > 0 ? new Set(peers).size + 1 : 0;
 }
 
-/** A step takes no second. The server's other lines can stand between those of one step, but not that late. */
+/**
+ * Tests whether a log goes on for over a second after its last Raft line. That step must then be
+ * complete, so a missing companion line cannot be due to the end of the log.
+ */
 function outlastsLastStep({ raft, server }: MemberHistory): boolean {
   const [step, last] = [raft.at(-1)?.timestamp, server.at(-1)?.timestamp];
   if (step == null || step.basis !== last?.basis) return false;

@@ -64,7 +64,7 @@ const releaseSigns: readonly ReleaseSign[] = [
   { range: since("3.4"), matches: ({ line }) => line.kind === "switchedConfiguration" },
   { range: since("3.6"), matches: ({ line }) => line.kind === "forgotLeader" },
 
-  // Until 3.2, a leader that is deposed by a response takes the sender for its successor.
+  // Until 3.2, a leader that a response forces to step down takes the sender for its successor.
   // "elected leader" would be no such sign, because any release prints it if the sender does lead.
   {
     range: "3.1-3.2",

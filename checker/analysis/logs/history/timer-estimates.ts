@@ -107,9 +107,9 @@ const timerResets: ReadonlySet<ParsedRaftLine["kind"]> = new Set([
 ]);
 
 /**
- * Measures single timeouts, for a guess. Unlike {@link listRetryIntervalsMs}, this also
- * counts pre-votes, and skips
- * an interval in which anything else reset the timer, since each one can rule out a setting.
+ * Measures single election timeouts, from which we guess the timers. Unlike {@link
+ * listRetryIntervalsMs}, this includes pre-votes. It skips any interval in which something else reset
+ * the timer, because one wrong measurement could rule out the true setting.
  */
 export function measureTimeouts(members: Members): MeasuredTimeout[] {
   const loggedIds = new Set(members.map(({ id }) => id));

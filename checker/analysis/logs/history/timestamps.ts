@@ -1,6 +1,11 @@
 /**
- * Parses and formats the timestamps in log lines, including those added by the journal, container
- * runtimes and log collectors.
+ * Parses and formats the timestamps in log lines. etcd, journald, container runtimes and log stores
+ * each have their own formats, and one line can have several:
+ *
+ *     Mar 13 06:51:09 host etcd[846]: 2026-03-13 05:51:09.123456 I | raft: …
+ *
+ * Many formats lack the year or the time zone, so each result records how complete and how precise it
+ * is.
  */
 
 import { sortBy } from "es-toolkit";
@@ -136,12 +141,17 @@ function buildTimestamp(groups: Groups): LogTimestamp | null {
   const date = [Number(year ?? placeholderYear), month - 1, Number(day ?? "1")] as const;
   const ms =
     Date.UTC(...date, hours, Number(minute), Number(second)) + Number(`0.${fraction}`) * 1000;
-  const { zone, sign, zoneHours = 0, zoneMinutes = 0 } = groups;
-  const dated = year === undefined ? "localWithoutYear" : zone === undefined ? "local" : "instant";
-  const basis = day === undefined ? "timeOfDay" : dated;
+  const { sign, zoneHours = 0, zoneMinutes = 0 } = groups;
+  const basis = classifyCompleteness(groups);
   const utcOffsetMs =
     (sign === "-" ? -1 : 1) * (Number(zoneHours) * 60 + Number(zoneMinutes)) * 60_000;
   return { ms: ms - utcOffsetMs, resolutionMs: inferResolutionMs(fraction), utcOffsetMs, basis };
+}
+
+function classifyCompleteness({ day, year, zone }: Groups): LogTimestamp["basis"] {
+  if (day === undefined) return "timeOfDay";
+  if (year === undefined) return "localWithoutYear";
+  return zone === undefined ? "local" : "instant";
 }
 
 /** Parses a Unix time, inferring its unit from the number of digits. */
@@ -150,7 +160,9 @@ function parseEpochTimestamp(digits: string): LogTimestamp {
   const power = Math.max(0, integerDigits.length - 10);
   const ms = (Number(digits) / 10 ** power) * 1000;
   const places = power + part.length;
-  const resolutionMs = places === 0 ? 1000 : places <= 3 && part === "" ? 1 : 0.001;
+  let resolutionMs = 0.001;
+  if (places === 0) resolutionMs = 1000;
+  else if (places <= 3 && part === "") resolutionMs = 1;
   return { ms, resolutionMs, utcOffsetMs: 0, basis: "instant" };
 }
 

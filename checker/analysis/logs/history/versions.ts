@@ -1,4 +1,8 @@
-/** Interprets the etcd version and settings of a member, and maps them to a model variant. */
+/**
+ * Interprets etcd's version numbers. It selects the model variant for a release, such as
+ * "etcd-3.4+prevote" for 3.4.23 with `--pre-vote`, and recognizes a bug of old releases that makes some
+ * log lines unreliable.
+ */
 
 import { newestRelease } from "#model/cluster/variants/releases.ts";
 import { isMessageType, isResponseType } from "#model/raft/message.ts";

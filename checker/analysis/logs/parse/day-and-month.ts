@@ -1,6 +1,7 @@
 /**
- * Decides whether dates such as 03/04/2026 have the month or the day first. One date seldom tells, but all
- * dates of the logs together mostly do.
+ * Decides whether dates such as 03/04/2026 have the month or the day first. One date seldom tells, but
+ * all dates together usually do. For example, a log that goes from 03/04 to 04/04 has passed midnight
+ * on April 3, and has not skipped a month.
  */
 
 import { uniq } from "es-toolkit";

@@ -1,4 +1,10 @@
-/** Finds structured fields within a line of text: JSON objects, and pairs such as `level=info`. */
+/**
+ * Finds structured fields within a line of text. Loggers and collectors put them there as JSON objects
+ * or as key-value pairs, often after a prefix:
+ *
+ *     Mar 13 05:51:09 host etcd[846]: {"level":"info","msg":"peer became active"}
+ *     time="2026-03-13T05:51:09Z" level=info msg="peer became active"
+ */
 
 import { attempt } from "es-toolkit";
 

@@ -3,7 +3,7 @@
  *
  *     newRaft a1 [peers: [], term: 0, commit: 0, applied: 0, lastindex: 0, lastterm: 0]
  *
- * The member's own earlier lines settle that. But `kubectl logs` gives only the last process, so the logs of
+ * The member's own earlier lines decide that. But `kubectl logs` gives only the last process, so the logs of
  * its peers are asked too. Their clocks may be off by seconds, or by a time zone.
  */
 
@@ -52,7 +52,10 @@ function measureGapMs(
   return second.ms - first.ms;
 }
 
-/** A second file may be a copy in another format, whose first start is no restart. */
+/**
+ * Tests whether `second` was really written after `first`. A second file may be a copy of the log in
+ * another format, whose first start must not count as a restart.
+ */
 function followsInOneLog(first: LogLine, second: LogLine): boolean {
   if (second.order < first.order) return false;
   const gapMs = measureGapMs(first, second);
@@ -86,8 +89,9 @@ function findEarlierPart(
 }
 
 /**
- * If only the clocks differ, the member's own log reaches back to the election that the peer saw it in. Two
- * histories can have the same first leader by chance, so the two must also have been in contact.
+ * Tests whether a peer's seemingly earlier line is explained by a wrong clock. In that case, the
+ * member's own log reaches back to the same election. Two clusters can have the same first leader by
+ * chance, so the two members must also have been connected.
  */
 function isSameHistory(sighting: LogLine, member: MemberHistory, peer: MemberHistory): boolean {
   const [ownFirst] = listLeaders(member);

@@ -1,4 +1,7 @@
-/** The errors for input that cannot be read as the logs of one cluster. */
+/**
+ * Defines the errors for input that cannot be read as the logs of one cluster, such as a file whose
+ * lines are out of order. Each message ends with advice on how to collect the logs.
+ */
 
 import { toPlainLine } from "#traces/util/escape.ts";
 import { UsageError } from "#traces/util/usage-error.ts";

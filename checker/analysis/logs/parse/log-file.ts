@@ -1,6 +1,9 @@
 /**
- * Reads files into records. A file's rows are restored to whole lines (unwrap/), each line is
- * parsed (line-parser.ts), and the records of all files share one limit (record-limit.ts).
+ * Reads log files into records. Each file passes through three stages:
+ *
+ *     unwrap/           restores whole lines, for example from a CSV export or a wrapped terminal
+ *     line-parser.ts    turns each line into records
+ *     record-limit.ts   drops records if all files together have too many
  */
 
 import { attempt, attemptAsync, compact, sortBy } from "es-toolkit";

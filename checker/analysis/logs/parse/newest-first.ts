@@ -6,7 +6,10 @@
 import { readOwnTerm } from "#checker/analysis/logs/history/missing-lines.ts";
 import type { LogRecord } from "./record.ts";
 
-/** Tests whether times mostly fall, and terms do not mostly rise. */
+/**
+ * Tests whether a file is in reverse order: its times mostly decrease, and its terms do not mostly
+ * increase.
+ */
 export function isNewestFirst(records: readonly LogRecord[]): boolean {
   // Lines that share a time in a log store can be in any order (tied-lines.ts), so each such group votes once.
   const untied = records.filter(

@@ -1,6 +1,7 @@
 /**
- * Counts the lines that were only partly understood. None is evidence: `became leader at term 2` may have
- * been `term 21`, and a lost connection means little without its peer. But the user must hear of them.
+ * Counts the lines that were only partly understood, in order to warn the user. We cannot use such a
+ * line: a truncated `became leader at term 2` may have been `term 21`, and a lost connection means
+ * little without its peer.
  */
 
 import { formatCountWithNoun } from "#traces/util/format.ts";

@@ -1,5 +1,5 @@
 /**
- * Bounds the memory that logs of any length take. A member that is cut off for a day logs the same
+ * Bounds the memory that logs of any length take. A member that is partitioned for a day logs the same
  * campaign about every second, but only the beginning and the end of that day matter.
  *
  * When the limit is reached, the records that the caller does not read go first, which costs it nothing.

@@ -81,7 +81,10 @@ function showsRestoredSnapshot({ parsed }: RaftLogLine): boolean {
   return term === 1 && applied > 0 && applied === lastIndex && applied === peers.length;
 }
 
-/** Without its start, a second cluster shows in voters to whom no chain of logs leads from the first. */
+/**
+ * Finds a member of a second cluster whose start-up lines are missing. No chain of mentioned IDs leads
+ * from the first member's log to it.
+ */
 function listMembersOfOtherClusters(members: Members): ResettingStart[] {
   const withVoters = members.flatMap((member) => {
     const [line] = listLoggedVoters(member).keys();

@@ -45,7 +45,10 @@ function describeSkippedFile({ report, readFailure }: ParsedLogFile): SkippedFil
   return { file, reason, isDamaged, mayBeLog };
 }
 
-/** Once every member has a log, a file without a line of etcd is another program's, whatever its name. */
+/**
+ * Stops treating skipped files as possible logs once every member has a log. They must then belong to
+ * other programs, whatever their names.
+ */
 export function clearSkippedFiles(history: LogHistory): LogHistory {
   const { members, absent, clusterSize, skipped } = history;
   const hasEveryLog = absent.length === 0 && members.length >= (clusterSize ?? usualClusterSize);

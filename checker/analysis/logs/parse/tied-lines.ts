@@ -69,7 +69,10 @@ function countSteps(ties: readonly Tie[]): { forward: number; backward: number }
   };
 }
 
-/** Returns a positive number if `b` was logged after `a`, a negative one if before, and 0 if nothing tells. */
+/**
+ * Returns a positive number if `b` was logged after `a`, a negative one if before, and 0 if we cannot
+ * tell.
+ */
 function compareLines(a: LogRecord, b: LogRecord): number {
   const [timeA, timeB] = [a.timestamp!, b.timestamp!];
   if (!areComparable(timeA, timeB)) return 0;

@@ -1,5 +1,5 @@
 /**
- * Reads JSON that does not have one entry in each row: an array, the answer of a log store's API, or what
+ * Reads JSON that does not have one entry in each row: an array, the response of a log store's API, or what
  * `jq .` prints. Each *entry*, which is an element of an array or a whole value, becomes one line of JSON:
  *
  *     {"events": [
@@ -29,7 +29,7 @@ const beginsDocument = ({ text, end }: TextRow): boolean =>
 
 /** Passes on the rows outside of such JSON as they are. */
 export class JsonReader implements LineSink {
-  /** Whether the file is an answer of Loki, whose lines are in order only within each stream. */
+  /** Whether the file is a response of Loki, whose lines are in order only within each stream. */
   hasStreams = false;
 
   #document: JsonDocument | null = null;

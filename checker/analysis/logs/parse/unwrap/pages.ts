@@ -1,11 +1,11 @@
 /**
- * Tells whether the answers of a log store are all that it has. Each answer is one *page*, and says so
- * around its entries:
+ * Detects an export from a log store that lacks pages. An API response says so in the fields around its
+ * entries:
  *
  *     {"events": […], "nextToken": "Bxkq"}                        CloudWatch
  *     {"hits": {"total": {"value": 900}, "hits": […]}}            Elasticsearch
  *
- * Taken for the whole log, a first page would make an outage last "until the logs end".
+ * If we took the first page for the whole log, an outage would seem to last "until the logs end".
  */
 
 import get from "es-toolkit/compat/get";
@@ -32,7 +32,7 @@ export class Pages {
   #nextPageField: string | undefined;
   #unfinishedField: string | undefined;
 
-  /** @param envelope - What is left of an answer without its entries. */
+  /** @param envelope - What is left of a response without its entries. */
   add(envelope: unknown, entries: number): void {
     this.#entries += entries;
     // Without any list of entries, this is itself an entry, whose fields may mean anything.

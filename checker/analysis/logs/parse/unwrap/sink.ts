@@ -1,4 +1,7 @@
-/** What the stages that restore a log's lines pass to each other. unwrap.ts lists those stages. */
+/**
+ * Defines how the stages in unwrap.ts are chained. Each stage is a {@link LineSink} that passes
+ * restored lines to the next, and reports what it cannot restore to a {@link LossSink}.
+ */
 
 import type { TextRow } from "#traces/files/rows.ts";
 
