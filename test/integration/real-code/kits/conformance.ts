@@ -28,7 +28,8 @@ interface Kit {
   readonly flagAgainstOption?: string;
 }
 
-export function testConformance({ buildProbe, flagAgainstOption = "--no-tiny" }: Kit): void {
+/** Returns the probe, for further tests of the same kit. Each test finds it with a new cluster. */
+export function testConformance({ buildProbe, flagAgainstOption = "--no-tiny" }: Kit) {
   let directory: string;
   let command: string[];
   let probe: ProbeProcess;
@@ -201,4 +202,13 @@ export function testConformance({ buildProbe, flagAgainstOption = "--no-tiny" }:
     const { escaped } = await separate.send("transfer", 1, actions[name]);
     expect(escaped).toMatch(probeFrame);
   });
+
+  return {
+    get command() {
+      return command;
+    },
+    get probe() {
+      return probe;
+    },
+  };
 }

@@ -1,6 +1,5 @@
 /** Defines the tests of a kit's example Raft: it passes as it is, and fails once a bug is planted in it. */
 
-import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 import { expect, test, type TestContext } from "vitest";
@@ -10,7 +9,7 @@ import { getTestSeed } from "#test/support/seeded.ts";
 import { extendedTest, selectBySuite } from "#test/support/suite.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { searchCommand } from "#test/tools/real-code/search.ts";
-import { copyExample } from "./build.ts";
+import { copyExample, editFile } from "./copy.ts";
 
 type Edit = readonly [file: string, before: string, after: string];
 
@@ -28,11 +27,7 @@ export function testExample({ name, build, votesTwice, skipsRecoverySync }: Exam
   function search(context: TestContext, steps: number, ...edits: Edit[]) {
     const directory = createTempDirectory(context);
     copyExample(name, directory);
-    for (const [file, before, after] of edits) {
-      const text = readFileSync(join(directory, file), "utf8");
-      expect(text).toContain(before);
-      writeFileSync(join(directory, file), text.replace(before, after));
-    }
+    for (const [file, before, after] of edits) editFile(join(directory, file), before, after);
     return searchCommand(build(directory), { seed: getTestSeed(context), steps });
   }
 

@@ -3,7 +3,7 @@
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 
-import { copyExample, probesFolder } from "./build.ts";
+import { copyExample, probesFolder } from "./copy.ts";
 import { testConformance } from "./conformance.ts";
 import { testExample } from "./example.ts";
 

@@ -2,7 +2,7 @@
 
 import { join } from "node:path";
 
-import { probesFolder } from "./build.ts";
+import { probesFolder } from "./copy.ts";
 import { testConformance } from "./conformance.ts";
 import { testExample } from "./example.ts";
 

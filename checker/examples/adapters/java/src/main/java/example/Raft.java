@@ -1,3 +1,5 @@
+package example;
+
 import static java.util.concurrent.TimeUnit.MILLISECONDS;
 
 import java.util.ArrayList;
@@ -8,13 +10,16 @@ import java.util.Map;
 import java.util.Objects;
 import java.util.Set;
 import java.util.concurrent.CompletableFuture;
+import java.util.concurrent.ExecutorService;
+import java.util.concurrent.Executors;
 import java.util.concurrent.Future;
 import java.util.concurrent.ScheduledExecutorService;
-import java.util.random.RandomGenerator;
+import java.util.concurrent.ThreadLocalRandom;
 
 /**
  * A small Raft with threads, blocking calls and blocking writes, as in Figure 2 of the paper. It
- * stands in for your library. Its monitor guards the whole state, also while that is being saved.
+ * stands in for your library, and knows nothing of quorate: it creates its own thread pools, and
+ * draws its own random timeouts. Its monitor guards the whole state, even while that is being saved.
  */
 final class Raft {
   static final int HEARTBEAT_MS = 50;
@@ -22,7 +27,7 @@ final class Raft {
   /** The entry of a new leader has no value. */
   record Entry(int term, Integer value) {}
 
-  /** What outlasts a crash. The log begins with a placeholder, so that positions are indexes. */
+  /** The persistent state. The log begins with a placeholder, so that positions are indexes. */
   record Saved(int term, int vote, List<Entry> log) {
     static final Saved EMPTY = new Saved(0, 0, List.of(new Entry(0, null)));
 
@@ -58,13 +63,14 @@ final class Raft {
   interface Environment {
     Saved load();
 
+    /** Blocks until the state is durable. */
     void save(Saved saved);
 
     /** Blocks until the reply arrives. Returns null if none does. */
     Reply call(int peer, Message request);
   }
 
-  record Config(int id, List<Integer> voters, int maxEntries, RandomGenerator random) {}
+  record Config(int id, List<Integer> voters, int maxEntries) {}
 
   volatile Saved saved;
   volatile Role role = Role.FOLLOWER;
@@ -73,18 +79,18 @@ final class Raft {
   private final Config config;
   private final List<Integer> peers;
   private final Environment environment;
-  private final ScheduledExecutorService threads;
+  private final ScheduledExecutorService timers = Executors.newSingleThreadScheduledExecutor();
+  private final ExecutorService threads = Executors.newVirtualThreadPerTaskExecutor();
   private final Set<Integer> votes = new HashSet<>();
   private final Map<Integer, Integer> nextIndexes = new HashMap<>();
   private final Map<Integer, Integer> matchIndexes = new HashMap<>();
   private final Map<Integer, CompletableFuture<Outcome>> writesByIndex = new HashMap<>();
   private Future<?> timer = CompletableFuture.completedFuture(null);
 
-  Raft(Config config, Environment environment, ScheduledExecutorService threads) {
+  Raft(Config config, Environment environment) {
     this.config = config;
     this.peers = config.voters.stream().filter(voter -> voter != config.id).toList();
     this.environment = environment;
-    this.threads = threads;
     saved = environment.load();
     restartElectionTimer();
   }
@@ -102,7 +108,7 @@ final class Raft {
   }
 
   synchronized Reply receive(int sender, Message request) {
-    observe(request.term());
+    observeTerm(request.term());
     if (request.term() < saved.term) return new Reply(saved.term, false);
     boolean accepts =
         switch (request) {
@@ -131,7 +137,7 @@ final class Raft {
     var log = saved.log;
     if (start > log.size() || log.get(start - 1).term != request.previousTerm) return false;
 
-    // A late request must not cut off the entries that came after its own.
+    // A delayed request must not truncate the entries that a later request has appended.
     int end = start + request.entries.size();
     if (end > log.size() || !log.subList(start, end).equals(request.entries)) {
       saveEntries(start, request.entries);
@@ -155,7 +161,7 @@ final class Raft {
     var reply = environment.call(peer, request);
     if (reply == null) return;
     synchronized (this) {
-      observe(reply.term);
+      observeTerm(reply.term);
       if (reply.accepts && role == Role.CANDIDATE && saved.term == request.term) countVote(peer);
     }
   }
@@ -169,7 +175,7 @@ final class Raft {
       matchIndexes.put(peer, 0);
     }
     timer.cancel(false);
-    timer = threads.scheduleAtFixedRate(this::broadcast, HEARTBEAT_MS, HEARTBEAT_MS, MILLISECONDS);
+    timer = timers.scheduleAtFixedRate(this::broadcast, HEARTBEAT_MS, HEARTBEAT_MS, MILLISECONDS);
     append(null);
   }
 
@@ -193,7 +199,7 @@ final class Raft {
 
   private synchronized void receiveAppendReply(int peer, AppendEntries request, Reply reply) {
     if (reply == null) return;
-    observe(reply.term);
+    observeTerm(reply.term);
     boolean isLatest =
         role == Role.LEADER
             && saved.term == request.term
@@ -219,7 +225,7 @@ final class Raft {
     }
   }
 
-  private void observe(int term) {
+  private void observeTerm(int term) {
     if (term <= saved.term) return;
     if (role == Role.LEADER) restartElectionTimer();
     role = Role.FOLLOWER;
@@ -230,8 +236,8 @@ final class Raft {
 
   private void restartElectionTimer() {
     timer.cancel(false);
-    int timeoutMs = config.random.nextInt(4 * HEARTBEAT_MS, 8 * HEARTBEAT_MS);
-    timer = threads.schedule(this::campaign, timeoutMs, MILLISECONDS);
+    int timeoutMs = ThreadLocalRandom.current().nextInt(4 * HEARTBEAT_MS, 8 * HEARTBEAT_MS);
+    timer = timers.schedule(this::campaign, timeoutMs, MILLISECONDS);
   }
 
   private void saveEntries(int start, List<Entry> entries) {
