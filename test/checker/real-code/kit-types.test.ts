@@ -4,6 +4,7 @@
  *     npm test -- kit-types -u
  */
 
+import { readFileSync } from "node:fs";
 import { join } from "node:path";
 
 import { format } from "prettier";
@@ -11,6 +12,7 @@ import { expect, test } from "vitest";
 
 import { repositoryRoot } from "#test/support/repository.ts";
 import {
+  printCpp,
   printJava,
   printPython,
   printRust,
@@ -32,4 +34,12 @@ test.for([
 test("typescript/kit-protocol.mts is current", async () => {
   const code = await format(printTypeScript(types), { parser: "typescript", printWidth: 100 });
   await expect(code).toMatchFileSnapshot(join(adapters, "typescript/kit-protocol.mts"));
+});
+
+test("cpp/kit.hpp, which must stay one header, has the current types", async () => {
+  const path = join(adapters, "cpp/kit.hpp");
+  const generatedPart = /(?<=BEGIN PROTOCOL TYPES\n).*(?=\/\/ END PROTOCOL TYPES)/s;
+  const header = readFileSync(path, "utf8");
+  expect(header).toMatch(generatedPart);
+  await expect(header.replace(generatedPart, () => printCpp(types))).toMatchFileSnapshot(path);
 });
