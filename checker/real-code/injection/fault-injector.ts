@@ -1,220 +1,262 @@
 /**
- * Follows one run of the sweep. It names each step of the scenario, notes which faults could strike there, and
- * strikes with the one that it was given. For example:
+ * Follows one run of a scenario. It lists the faults that could be injected at each step, and injects
+ * the one fault that this run was given.
  *
- *     propose>1 #1, write>1 #1, Append 1>2 #1, write>2 #1, Append 1>3 #1, …
+ * To come back to a step in a later run, we name it by its input, its member and a counter:
  *
- * Such a name is a *moment*. Names, unlike numbers, mostly mean the same with other options of the library, and if
- * its threads run in another order. So each run can draw new options, and none is spent on scouting.
+ *     propose>1 #1,  write>1 #1,  Append 1>2 #1,  write>2 #1,  Append 1>3 #1, …
+ *
+ * Such a name is an *injection point*. Unlike the position of a step, it usually means the same if the
+ * library has other options, or if its threads run in another order. So every run can use new options,
+ * and discovers further cases on its way to its own.
  */
 
-import type { Observation } from "#checker/real-code/run/run.ts";
+import { classifyEffects } from "#checker/real-code/random/coverage-keys.ts";
 import { FollowUps } from "#checker/real-code/random/follow-ups.ts";
 import type { PlannedStep } from "#checker/real-code/random/nemesis.ts";
-import { classifyEffects } from "#checker/real-code/random/coverage-keys.ts";
+import { restartMember } from "#checker/real-code/random/requests.ts";
+import type { Observation } from "#checker/real-code/run/observation.ts";
 import { evenChancePercent } from "#checker/core/random.ts";
 import {
-  listEnabledInjectedFaults,
   faultDefinitions,
-  type InjectionPoint,
+  listEnabledInjectedFaults,
   type InjectedFaultName,
+  type ObservedStep,
 } from "./faults.ts";
 import type { ScenarioDriver } from "./scenario-driver.ts";
 
-/** One way in which a fault can strike. */
+/** One fault on one member at one step. */
 export interface InjectionCase {
-  readonly moment: string;
-  /** That of its step. */
-  readonly situation: string;
+  readonly point: string;
+  /** The coverage key of the step (see `ObservedStep`). */
+  readonly coverageKey: string;
   readonly fault: InjectedFaultName;
-  readonly victim: number;
-  /** What the fault holds back is released after this many further steps of its victim. */
+  readonly target: number;
+  /** For a fault that delays work: the work resumes after this many further steps of the target. */
   readonly releaseAfter?: number;
 }
 
-/** Later steps of one kind, such as heartbeats or the pieces of a snapshot, are moments only if they change a member. */
+/** Beyond this many steps of one kind, such as heartbeats, only those that change a member are injection points. */
 const maxRepetitions = 4;
-/** The most steps before a release in the scenario. An ending may take twice as many. */
-const maxHeldSteps = 6;
+/** The largest `releaseAfter` within a scenario. During the probe, a delay may last twice as long. */
+const maxDelaySteps = 6;
 const maxStepsBetweenFaults = 30;
 
 export class FaultInjector {
-  /** The points that this run has passed. */
-  readonly points: InjectionCase[] = [];
+  /** The cases that this run has come across. */
+  readonly discoveredCases: InjectionCase[] = [];
 
   readonly #faults: readonly InjectedFaultName[];
-  #releaseAfter: number | undefined;
-  #hasReleased = false;
-  /** The victim's steps since the fault. */
-  #heldSteps = 0;
-  /** The members that restart once the scenario is over. */
-  readonly #doomed = new Set<number>();
-  #hasStruckTwice = false;
-  #stepsToSecondFault = Infinity;
-  #isInEnding = false;
-  readonly #counts = new Map<string, number>();
-  /** The steps since the last one that has changed a member. */
-  readonly #seen = new Set<string>();
+  /** How many steps of each kind the run has taken. */
+  readonly #stepCounts = new Map<string, number>();
+  /** The steps since the last one that changed a member. Taking one of them again is nothing new. */
+  readonly #stepsSinceChange = new Set<string>();
+  #isProbing = false;
 
-  /** @param strikesTwice - Whether a random fault follows that of the point. */
+  #releaseAfter: number | undefined;
+  #targetStepsSinceFault = 0;
+  #hasReleased = false;
+
+  /** Counts down to the second fault. It is negative if none is due any more. */
+  #stepsToSecondFault = Infinity;
+  #hasInjectedSecondFault = false;
+  /** The members that lose power when the scenario ends, each with the command for that. */
+  readonly #finalRestarts = new Map<number, "restart" | "tornRestart">();
+
+  /**
+   * @param plannedCase - Null for a run that only discovers cases.
+   * @param addsSecondFault - Whether a random fault follows the planned one, a few steps later.
+   */
   constructor(
-    private readonly stage: ScenarioDriver,
-    readonly point: InjectionCase | null,
-    private readonly strikesTwice: boolean,
+    private readonly driver: ScenarioDriver,
+    private readonly plannedCase: InjectionCase | null,
+    private readonly addsSecondFault: boolean,
   ) {
-    this.#faults = listEnabledInjectedFaults(stage.isEnabled);
-    this.#releaseAfter = point?.releaseAfter;
+    this.#faults = listEnabledInjectedFaults(driver.isEnabled);
+    this.#releaseAfter = plannedCase?.releaseAfter;
   }
 
-  /** Whether all that the point names has happened. */
-  get hasTriedPoint(): boolean {
-    return (
-      this.stage.hasInjectedFault && (this.point!.releaseAfter === undefined || this.#hasReleased)
+  /** Whether the planned case has happened in full. A run with other options may never get to its point. */
+  get hasTriedCase(): boolean {
+    const needsRelease = this.plannedCase?.releaseAfter !== undefined;
+    return this.driver.hasInjectedFault && (!needsRelease || this.#hasReleased);
+  }
+
+  /**
+   * Starts to intercept the steps. If the adapter reports its jobs, we stall every member. The driver
+   * then finishes each job as a step of its own, which makes it an injection point.
+   */
+  async endSetup(): Promise<void> {
+    const { driver } = this;
+    for (const member of driver.isEnabled("finish") ? driver.members : [])
+      if (!driver.run.stalled.has(member)) await driver.takeStep("stall", member);
+    driver.interceptor = this.#intercept;
+  }
+
+  /** Prepares for the probe (probes.ts), by carrying out the final restarts. */
+  async endScenario(): Promise<void> {
+    const { driver } = this;
+    const { run, random } = driver;
+    this.#isProbing = true;
+
+    // The steps of a probe differ from run to run, so we cannot list its cases. We pick a delay at random.
+    const releasesInProbe =
+      this.plannedCase!.releaseAfter === undefined && random.chance(evenChancePercent);
+    this.#releaseAfter = releasesInProbe
+      ? this.#targetStepsSinceFault + 1 + random.drawInteger(2 * maxDelaySteps)
+      : undefined;
+
+    for (const id of driver.members) {
+      const { jobs, isStopped } = run.states[id]!;
+      const restart = this.#finalRestarts.get(id) ?? (isStopped ? "restart" : undefined);
+      // Without further faults to come, a stall would only cost an extra step for each job.
+      const hasNeedlessStall =
+        driver.isEnabled("finish") && jobs.length === 0 && this.#stepsToSecondFault < 0;
+      if (restart !== undefined) await restartMember(driver, restart, id);
+      else if (hasNeedlessStall) await driver.takeStep("sync", id);
+    }
+  }
+
+  readonly #intercept = async (step: PlannedStep, take: () => Promise<void>): Promise<void> => {
+    // Only the steps before the fault are injection points, so we save the time to name the others.
+    const kind = this.driver.hasInjectedFault ? "" : nameStep(step);
+    const count = (this.#stepCounts.get(kind) ?? 0) + 1;
+    const point = `${kind} #${count}`;
+    const due = this.#findDueCase(point, step);
+    const timing = due && faultDefinitions[due.fault].timing;
+
+    if (due && timing !== "after") await this.#inject(due, step);
+    if (timing === "instead") return;
+    const observed = await this.#observe(step, take);
+    if (timing === "before") await this.#completeFault(due!);
+
+    const isIdleTick = !observed.hadEffect && !observed.message && !observed.job;
+    if (isIdleTick) return;
+    this.#stepCounts.set(kind, count);
+    if (!this.driver.hasInjectedFault) this.#discoverCases(kind, count, observed);
+
+    if (timing === "after") await this.#inject(due!, step);
+    else await this.#countDelay(observed);
+  };
+
+  #findDueCase(point: string, step: PlannedStep): InjectionCase | undefined {
+    const { driver, plannedCase } = this;
+    if (!driver.hasInjectedFault) return plannedCase?.point === point ? plannedCase : undefined;
+    if (step.op === "tick" || this.#stepsToSecondFault-- !== 0) return undefined;
+
+    // The step has not been taken yet, so we assume that it has every effect.
+    const effects = { changedState: true, hadEffect: true, mayWriteToDisk: true };
+    return driver.random.pick(this.#listCases(point, { ...step, ...effects, coverageKey: "" }));
+  }
+
+  async #observe(step: PlannedStep, take: () => Promise<void>): Promise<ObservedStep> {
+    const { driver } = this;
+    const { states, network, observations } = driver.run;
+    const [before, sentBefore] = [states[step.member], network.sent.length];
+    await take();
+
+    const observation = observations.at(-1)!;
+    const changedState = states[step.member] !== before;
+    const servedClient = Object.keys(observation.clientEvents).length > 0;
+    return {
+      ...step,
+      changedState,
+      hadEffect: changedState || servedClient || network.sent.length > sentBefore,
+      mayWriteToDisk: driver.isEnabled("finish") ? startsDiskWrite(observation) : changedState,
+      coverageKey: driver.hasInjectedFault ? "" : computeCoverageKey(step, observation),
+    };
+  }
+
+  /**
+   * Lists the cases at a step, unless the step only repeats an earlier one. While no member changes,
+   * each round of heartbeats is like the last, and a fault there would have the same effect.
+   */
+  #discoverCases(kind: string, count: number, step: ObservedStep): void {
+    let replyDepth = 0;
+    for (let cause = step.message; cause !== undefined; cause = cause.answers) replyDepth += 1;
+    const key = `${kind} ${replyDepth} ${step.hadEffect}`;
+
+    if (!this.#stepsSinceChange.has(key) && (step.changedState || count <= maxRepetitions))
+      this.discoveredCases.push(...this.#listCases(`${kind} #${count}`, step));
+    if (step.changedState) this.#stepsSinceChange.clear();
+    else this.#stepsSinceChange.add(key);
+  }
+
+  #listCases(point: string, step: ObservedStep): InjectionCase[] {
+    const { coverageKey } = step;
+    const cases: InjectionCase[] = [];
+    for (const fault of this.#faults)
+      for (const target of faultDefinitions[fault].selectTargets(step, this.driver))
+        cases.push({ point, coverageKey, fault, target });
+    return cases;
+  }
+
+  async #inject({ fault, target }: InjectionCase, step: PlannedStep): Promise<void> {
+    const { driver } = this;
+    const { random } = driver;
+    this.#hasInjectedSecondFault = driver.hasInjectedFault;
+    if (!driver.hasInjectedFault) {
+      driver.followUp = new FollowUps(driver).tryFollowUp;
+      this.#stepsToSecondFault = this.addsSecondFault
+        ? random.drawInteger(maxStepsBetweenFaults)
+        : -1;
+    }
+    driver.hasInjectedFault = true;
+    driver.usedFeatures.push(`sweep/${fault}`);
+
+    const { inject, finalRestart } = faultDefinitions[fault];
+    await this.#withoutIntercepting(() => inject(driver, target, step));
+    if (finalRestart && random.chance(finalRestart.percent))
+      this.#finalRestarts.set(target, finalRestart.op);
+  }
+
+  #completeFault({ fault, target }: InjectionCase): Promise<void> {
+    return this.#withoutIntercepting(() =>
+      faultDefinitions[fault].afterStep?.(this.driver, target),
     );
   }
 
-  /** Members that list their jobs are stalled, so that the end of each job is a moment too. */
-  async beginScenario(): Promise<void> {
-    const { stage } = this;
-    for (const member of stage.isEnabled("finish") ? stage.members : [])
-      if (!stage.run.stalled.has(member)) await stage.takeStep("stall", member);
-    stage.direct = this.#direct;
+  /** The steps that make up a fault are not injection points themselves. */
+  async #withoutIntercepting(takeSteps: () => unknown): Promise<void> {
+    this.driver.interceptor = null;
+    await takeSteps();
+    this.driver.interceptor = this.#intercept;
   }
 
-  /** The steps of an ending differ from run to run, so a release there is drawn. */
-  async beginEnding(): Promise<void> {
-    const { stage } = this;
-    const { run, random } = stage;
-    this.#isInEnding = true;
-    const releases = this.point!.releaseAfter === undefined && random.chance(evenChancePercent);
-    this.#releaseAfter = releases
-      ? this.#heldSteps + 1 + random.drawInteger(2 * maxHeldSteps)
-      : undefined;
+  /**
+   * While a fault delays work, each step of its target is a new case: the work could resume right
+   * after it. The steps of other members commute with that, so they add no cases.
+   */
+  async #countDelay({ member, hadEffect }: ObservedStep): Promise<void> {
+    const { driver, plannedCase } = this;
+    if (!driver.hasInjectedFault || this.#hasReleased) return;
+    const { fault, target } = plannedCase!;
+    if (!faultDefinitions[fault].variesDelay || member !== target || !hadEffect) return;
 
-    for (const id of stage.members) {
-      const { jobs, isStopped } = run.states[id]!;
-      const isIdle = stage.isEnabled("finish") && jobs.length === 0 && this.#stepsToSecondFault < 0;
-      if (isStopped || this.#doomed.has(id)) await stage.takeStep("restart", id);
-      else if (isIdle) await stage.takeStep("sync", id);
-    }
-  }
-
-  readonly #direct = async (input: PlannedStep, take: () => Promise<void>): Promise<void> => {
-    // Only the steps before the fault are moments, and names take time.
-    const kind = this.stage.hasInjectedFault ? "" : nameInput(input);
-    const count = (this.#counts.get(kind) ?? 0) + 1;
-    const moment = `${kind} #${count}`;
-    const due = this.#findDuePoint(moment, input);
-    const when = due && faultDefinitions[due.fault].when;
-
-    if (when === "before" || when === "instead") await this.#strike(due!, input);
-    if (when === "instead") return;
-    const step = await this.#observe(input, take);
-    // An idle tick is no step of the scenario.
-    if (!step.hasEffect && !step.message && !step.job) return;
-
-    this.#counts.set(kind, count);
-    if (
-      !this.stage.hasInjectedFault &&
-      (step.changes || count <= maxRepetitions) &&
-      this.#isNew(kind, step)
-    )
-      this.points.push(...this.#listPoints(moment, step));
-    if (step.changes && !this.stage.hasInjectedFault) this.#seen.clear();
-
-    if (when === "after") await this.#strike(due!, input);
-    else await this.#followFault(step);
-  };
-
-  async #observe(input: PlannedStep, take: () => Promise<void>): Promise<InjectionPoint> {
-    const { states, network, observations } = this.stage.run;
-    const [before, sent] = [states[input.member], network.sent.length];
-    await take();
-    const changes = states[input.member] !== before;
-    const answersClient = Object.keys(observations.at(-1)!.clientEvents).length > 0;
-    const hasEffect = changes || answersClient || network.sent.length > sent;
-    const situation = this.stage.hasInjectedFault ? "" : nameSituation(input, observations.at(-1)!);
-    const writes = this.stage.isEnabled("finish") ? beginsWrite(observations.at(-1)!) : changes;
-    return { ...input, changes, hasEffect, writes, situation };
-  }
-
-  #findDuePoint(moment: string, input: PlannedStep): InjectionCase | undefined {
-    if (!this.stage.hasInjectedFault) return this.point?.moment === moment ? this.point : undefined;
-    if (input.op === "tick" || this.#stepsToSecondFault-- !== 0) return undefined;
-    const step = { ...input, changes: true, hasEffect: true, writes: true, situation: "" };
-    return this.stage.random.pick(this.#listPoints(moment, step));
-  }
-
-  /** A step is a repetition if it has come as far in its chain of answers before, and no member has changed since. */
-  #isNew(kind: string, { message, hasEffect }: InjectionPoint): boolean {
-    let depth = 0;
-    for (let cause = message; cause !== undefined; cause = cause.answers) depth += 1;
-    const { size } = this.#seen;
-    return this.#seen.add(`${kind} ${depth} ${hasEffect}`).size > size;
-  }
-
-  #listPoints(moment: string, step: InjectionPoint): InjectionCase[] {
-    const { situation } = step;
-    const points: InjectionCase[] = [];
-    for (const fault of this.#faults)
-      for (const victim of faultDefinitions[fault].listVictims(step, this.stage))
-        points.push({ moment, situation, fault, victim });
-    return points;
-  }
-
-  /** While a fault lasts, each step of its victim may be its last. A release commutes with the steps of the others. */
-  async #followFault({ member, hasEffect }: InjectionPoint): Promise<void> {
-    const { stage, point } = this;
-    if (
-      !stage.hasInjectedFault ||
-      this.#hasReleased ||
-      !faultDefinitions[point!.fault].canBeReleased
-    )
-      return;
-    if (member !== point!.victim || !hasEffect) return;
-
-    const releaseAfter = (this.#heldSteps += 1);
-    if (!this.#isInEnding && !this.#hasStruckTwice && releaseAfter <= maxHeldSteps)
-      this.points.push({ ...point!, releaseAfter });
+    const releaseAfter = (this.#targetStepsSinceFault += 1);
+    if (!this.#isProbing && !this.#hasInjectedSecondFault && releaseAfter <= maxDelaySteps)
+      this.discoveredCases.push({ ...plannedCase!, releaseAfter });
     if (releaseAfter !== this.#releaseAfter) return;
 
     this.#hasReleased = true;
-    stage.usedFeatures.push("sweep/release");
-    await stage.releaseJobs();
-  }
-
-  async #strike({ fault, victim }: InjectionCase, input: PlannedStep): Promise<void> {
-    const { stage } = this;
-    this.#hasStruckTwice = stage.hasInjectedFault;
-    if (!stage.hasInjectedFault) {
-      stage.followUp = new FollowUps(stage).tryFollowUp;
-      this.#stepsToSecondFault = this.strikesTwice
-        ? stage.random.drawInteger(maxStepsBetweenFaults)
-        : -1;
-    }
-    stage.hasInjectedFault = true;
-    stage.usedFeatures.push(`sweep/${fault}`);
-
-    // The steps of a fault are no moments.
-    stage.direct = null;
-    const { strike, restartPercent = 0 } = faultDefinitions[fault];
-    await strike(stage, victim, input);
-    if (stage.random.chance(restartPercent)) this.#doomed.add(victim);
-    stage.direct = this.#direct;
+    driver.usedFeatures.push("sweep/release");
+    await driver.releaseJobs();
   }
 }
 
-const beginsWrite = ({ step, after }: Observation): boolean =>
+/** For example, "Append 1>2" for a message, "write>2" for a job, and "propose>1" for a request. */
+function nameStep({ op, member, message, job }: PlannedStep): string {
+  const input = message ? `${message.type} ${message.from}` : (job?.kind ?? op);
+  return `${input}>${member}`;
+}
+
+const startsDiskWrite = ({ step, after }: Observation): boolean =>
   after.jobs.some(({ kind, cause }) => kind !== "apply" && cause === step);
 
-/** The step that begins a joint configuration differs from one that only commits a write, for example. */
-function nameSituation({ op, message, job }: PlannedStep, observation: Observation): string {
+/** For example, a reply that starts a joint configuration gets another key than one that only commits a write. */
+function computeCoverageKey({ op, message, job }: PlannedStep, observation: Observation): string {
   const { member, after } = observation;
   const isJoint = Boolean(after.outgoing?.length);
   const isVoter = after.voters?.includes(member);
   return `${message?.type ?? job?.kind ?? op} ${classifyEffects(observation)} ${isJoint} ${isVoter}`;
-}
-
-function nameInput({ op, member, message, job }: PlannedStep): string {
-  return `${message ? `${message.type} ${message.from}` : (job?.kind ?? op)}>${member}`;
 }

@@ -1,6 +1,10 @@
 /**
- * Shows whether a fault has done harm. A member that has lost an acknowledged entry looks healthy until it is
- * elected, or votes. So after its scenario, each run has one of a few *endings*, and then a recovery.
+ * Exposes the damage that an injected fault may have done.
+ *
+ * A damaged member often looks healthy. For example, one that has lost an acknowledged entry causes
+ * no violation until it is elected, or until its vote elects another member without that entry. So
+ * after the scenario, each run takes one *probe*: it chooses who leads next, and lets clients use
+ * that leader. It then ends all partitions and delays, so that whatever was held back arrives.
  */
 
 import { membershipOps } from "#checker/real-code/run/response-errors.ts";
@@ -10,89 +14,107 @@ import type { LivenessGoalName } from "#checker/real-code/run/schedule.ts";
 import { readAtOldLeader, write } from "#checker/real-code/random/follow-ups.ts";
 import { flush } from "#checker/real-code/random/deliveries.ts";
 import { runElection, prepare } from "#checker/real-code/random/elections.ts";
+import type { SearchFeature } from "#checker/real-code/random/features.ts";
 import { drawTasks, pickLastFault } from "#checker/real-code/random/liveness-phase.ts";
 import { listTargets, submitRequest } from "#checker/real-code/random/requests.ts";
 import { lowChancePercent, evenChancePercent, highChancePercent } from "#checker/core/random.ts";
-import type { InjectionScenario } from "./script.ts";
-import { waitForConvergence, type ScenarioDriver } from "./scenario-driver.ts";
+import type { ScenarioDriver } from "./scenario-driver.ts";
+import { listRequiredFeatures, type InjectionScenario } from "./scripts/scenario.ts";
+import { waitForConvergence } from "./waiting.ts";
 
-/** Returns the leader, and then the members that it reaches, or null if there is none. */
-type LeaderChoice = (stage: ScenarioDriver, victim: number) => Promise<readonly number[] | null>;
+/**
+ * Chooses the next leader, and elects it if necessary. Returns the leader followed by the members
+ * that it may reach, or null on failure.
+ */
+type LeaderChoice = (driver: ScenarioDriver, target: number) => Promise<readonly number[] | null>;
 
 export type Probe = readonly LeaderChoice[];
 
-/** Who leads after the scenario, and serves clients. The first matters because writes and elections mend much. */
+/**
+ * Each probe lists who leads in turn. The empty one matters too, because an election or a write can
+ * repair a cluster that would otherwise be stuck.
+ */
 export const probes: readonly Probe[] = [
   [],
   [keepLeader],
   [removeMember],
-  [electVictim],
-  [electRival],
-  [electRival, electVictim],
+  [electTarget],
+  [electCompetitor],
+  [electCompetitor, electTarget],
 ];
 
-/** A leader that is cut off shows nothing until it has a successor. */
-export const successorProbe: Probe = [electRival];
+/** The probe for a partitioned target. A partitioned leader can do no harm until it has a successor. */
+export const successorProbe: Probe = [electCompetitor];
 
 const maxDuplicates = 16;
 
 export async function runProbe(
-  stage: ScenarioDriver,
+  driver: ScenarioDriver,
   scenario: InjectionScenario,
-  ending: Probe,
-  victim: number,
+  probe: Probe,
+  target: number,
 ): Promise<void> {
-  const { network } = stage.run;
-  const ofVictim = network.sent.filter(({ from, to }) => from === victim || to === victim);
-  for (const [i, chooseLeader] of ending.entries()) {
-    const quorum = await chooseLeader(stage, victim);
+  const { network } = driver.run;
+  const targetMessages = network.sent.filter(({ from, to }) => from === target || to === target);
+  for (const [i, chooseLeader] of probe.entries()) {
+    const quorum = await chooseLeader(driver, target);
     if (quorum === null) continue;
-    // A rival that is replaced at once leaves entries that were never committed.
-    if (i === ending.length - 1) await serveClients(stage, scenario, quorum, victim);
-    else if (stage.random.chance(evenChancePercent)) await write(stage, quorum);
+    // A leader that is replaced at once, without a write, leaves an entry that was never committed.
+    if (i === probe.length - 1) await serveClients(driver, scenario, quorum, target);
+    else if (driver.random.chance(evenChancePercent)) await write(driver, quorum);
   }
 
-  // Duplicates of all that the victim has last sent and got show more than one at a time would. They are likeliest
-  // to mislead a leader that does not know of its successor.
-  const duplicatedPercent = stage.listLeaders().length > 1 ? highChancePercent : lowChancePercent;
-  if (network.kind === "any" && stage.isEnabled("late") && stage.random.chance(duplicatedPercent))
-    for (const message of ofVictim.slice(-maxDuplicates)) stage.delay(message);
+  // Sometimes deliver all of the target's recent messages again, which finds more than single
+  // duplicates would. They are most likely to mislead a leader that does not know of its successor.
+  const duplicatedPercent = driver.listLeaders().length > 1 ? highChancePercent : lowChancePercent;
+  if (network.kind === "any" && driver.isEnabled("late") && driver.random.chance(duplicatedPercent))
+    for (const message of targetMessages.slice(-maxDuplicates)) driver.delayMessage(message);
 
-  if (stage.isEnabled("late")) stage.actionStart = 0;
-  await stage.reconnect();
-  await stage.releaseMessages();
-  await flush(stage, stage.members);
-  await stage.releaseJobs();
-  await flush(stage, stage.members);
-  // Only a restart shows what the victim has stored.
-  if (stage.isEnabled("restart") && stage.random.chance(lowChancePercent))
-    await stage.takeStep("restart", victim);
+  // Count every message in flight as current, so that the delayed ones arrive too.
+  if (driver.isEnabled("late")) driver.actionStart = 0;
+  await driver.reconnect();
+  await driver.releaseMessages();
+  await flush(driver, driver.members);
+  await driver.releaseJobs();
+  await flush(driver, driver.members);
+  // Only a restart shows what the target has really stored.
+  if (driver.isEnabled("restart") && driver.random.chance(lowChancePercent))
+    await driver.takeStep("restart", target);
 }
 
-/** Demands a recovery, often with the kind of request that the fault has disturbed. */
+/**
+ * Ends the run with a liveness check. Its goals often include the kind of request that the fault
+ * has interrupted.
+ */
 export async function recoverFromScenario(
-  stage: ScenarioDriver,
-  { needs }: InjectionScenario,
+  driver: ScenarioDriver,
+  scenario: InjectionScenario,
 ): Promise<void> {
-  const { run, random, hasInjectedFault: hasStruck } = stage;
-  stage.direct = null;
-  const isRelated = (task: LivenessGoalName): boolean => needs.some((op) => tasksByOp[op] === task);
-  const tasks = drawTasks(stage, (task) =>
-    isRelated(task) || !hasStruck ? evenChancePercent : lowChancePercent / 2,
+  const { run, random, hasInjectedFault } = driver;
+  driver.interceptor = null;
+  const needs = listRequiredFeatures(scenario);
+  const isRelated = (goal: LivenessGoalName): boolean =>
+    needs.some((op) => goalsByFeature[op] === goal);
+  const tasks = drawTasks(driver, (goal) =>
+    isRelated(goal) || !hasInjectedFault ? evenChancePercent : lowChancePercent / 2,
   );
-  if (tasks.includes("change") && random.chance(evenChancePercent)) await repeatChange(stage);
-  const down = hasStruck && random.chance(lowChancePercent) ? pickLastFault(stage).down : [];
+  if (tasks.includes("change") && random.chance(evenChancePercent)) await repeatChange(driver);
+  const down =
+    hasInjectedFault && random.chance(lowChancePercent) ? pickLastFault(driver).down : [];
   await recover(run, { seed: drawSeed(random), down, tasks });
 }
 
-/** A client that has had no answer asks again. That mostly has no effect, and must not block the next change. */
-async function repeatChange(stage: ScenarioDriver): Promise<void> {
-  const last = stage.run.steps.findLast(({ op }) => membershipOps.includes(op));
-  const leader = stage.findNewestLeader();
-  if (last !== undefined && leader !== undefined) await stage.takeStep(last.op, leader, last.arg);
+/**
+ * Submits the last membership change again, as a client would that got no result. That usually has
+ * no effect, and must not block the next change.
+ */
+async function repeatChange(driver: ScenarioDriver): Promise<void> {
+  const last = driver.run.steps.findLast(({ op }) => membershipOps.includes(op));
+  const leader = driver.findNewestLeader();
+  if (last !== undefined && leader !== undefined) await driver.takeStep(last.op, leader, last.arg);
 }
 
-const tasksByOp: Partial<Record<InjectionScenario["needs"][number], LivenessGoalName>> = {
+const goalsByFeature: Partial<Record<SearchFeature, LivenessGoalName>> = {
   read: "read",
   transfer: "transfer",
   add: "change",
@@ -100,84 +122,92 @@ const tasksByOp: Partial<Record<InjectionScenario["needs"][number], LivenessGoal
   remove: "change",
 };
 
-async function keepLeader(stage: ScenarioDriver, victim: number): ReturnType<LeaderChoice> {
-  const leader = stage.findNewestLeader();
-  return leader === undefined ? electRival(stage, victim) : [leader, ...stage.members];
+async function keepLeader(driver: ScenarioDriver, target: number): ReturnType<LeaderChoice> {
+  const leader = driver.findNewestLeader();
+  return leader === undefined ? electCompetitor(driver, target) : [leader, ...driver.members];
 }
 
-/** Removes the victim, or else the last member, while what concerns it may still be under way. */
-async function removeMember(stage: ScenarioDriver, victim: number): ReturnType<LeaderChoice> {
-  const quorum = await keepLeader(stage, victim);
-  if (quorum === null || !stage.isEnabled("remove")) return quorum;
+/**
+ * Keeps the leader, and removes the target (or else the last follower) while work for it may still
+ * be in progress.
+ */
+async function removeMember(driver: ScenarioDriver, target: number): ReturnType<LeaderChoice> {
+  const quorum = await keepLeader(driver, target);
+  if (quorum === null || !driver.isEnabled("remove")) return quorum;
 
   const leader = quorum[0]!;
-  const followers = listTargets(stage, "remove", leader).filter((id) => id !== leader);
+  const followers = listTargets(driver, "remove", leader).filter((id) => id !== leader);
   if (followers.length === 0) return quorum;
-  await stage.takeStep("remove", leader, followers.includes(victim) ? victim : followers.at(-1));
-  await waitForConvergence(stage);
+  await driver.takeStep("remove", leader, followers.includes(target) ? target : followers.at(-1));
+  await waitForConvergence(driver);
   return quorum;
 }
 
-/** The victim may have lost something, so those who could tell it so are not asked. */
-async function electVictim(stage: ScenarioDriver, victim: number): ReturnType<LeaderChoice> {
-  if (!stage.couldWin(victim) && stage.random.chance(evenChancePercent)) {
-    await stage.beginAction();
-    await waitForConvergence(stage);
+/**
+ * Elects the target. It may have lost an entry, so we avoid the voters that would refuse it for
+ * that.
+ */
+async function electTarget(driver: ScenarioDriver, target: number): ReturnType<LeaderChoice> {
+  if (!driver.couldWin(target) && driver.random.chance(evenChancePercent)) {
+    await driver.beginAction();
+    await waitForConvergence(driver);
   }
-  return electAmong(stage, victim, (id) => stage.isAhead(id, victim));
+  return electAmong(driver, target, (id) => driver.isAhead(id, target));
 }
 
-/** Elects the member with the worst log that can win, if possible without the victim. */
-async function electRival(stage: ScenarioDriver, victim: number): ReturnType<LeaderChoice> {
-  const others = stage.random.shuffle(
-    stage.members.filter((id) => id !== victim && !stage.isLeader(id)),
+/** Elects the member with the worst log that can still win, if possible without the target's vote. */
+async function electCompetitor(driver: ScenarioDriver, target: number): ReturnType<LeaderChoice> {
+  const others = driver.random.shuffle(
+    driver.members.filter((id) => id !== target && !driver.isLeader(id)),
   );
-  others.sort((a, b) => Number(stage.isAhead(a, b)) - Number(stage.isAhead(b, a)));
-  const rival =
-    others.find((id) => stage.couldWin(id, [victim])) ??
-    others.find((id) => stage.run.votersOf(id).includes(id));
-  if (rival === undefined) return null;
-  return electAmong(stage, rival, (id) => id === victim || stage.isAhead(id, rival));
+  others.sort((a, b) => Number(driver.isAhead(a, b)) - Number(driver.isAhead(b, a)));
+  const competitor =
+    others.find((id) => driver.couldWin(id, [target])) ??
+    others.find((id) => driver.run.votersOf(id).includes(id));
+  if (competitor === undefined) return null;
+  return electAmong(driver, competitor, (id) => id === target || driver.isAhead(id, competitor));
 }
 
 async function electAmong(
-  stage: ScenarioDriver,
+  driver: ScenarioDriver,
   candidate: number,
-  isShunned: (id: number) => boolean,
+  isAvoided: (id: number) => boolean,
 ): ReturnType<LeaderChoice> {
-  const quorum = stage.pickQuorum(candidate, isShunned);
-  if (stage.findNewestLeader() === candidate) return quorum;
+  const quorum = driver.pickQuorum(candidate, isAvoided);
+  if (driver.findNewestLeader() === candidate) return quorum;
 
-  await prepare(stage, candidate);
-  const attempts = stage.couldWin(candidate) ? 3 : 1;
-  return (await runElection(stage, candidate, quorum, attempts)) ? quorum : null;
+  await prepare(driver, candidate);
+  const attempts = driver.couldWin(candidate) ? 3 : 1;
+  return (await runElection(driver, candidate, quorum, attempts)) ? quorum : null;
 }
 
-/** Clients turn to the new leader at once, and then to the old ones and the victim. */
+/** Sends requests to the new leader at once, and afterwards to any stale leader and to the target. */
 async function serveClients(
-  stage: ScenarioDriver,
-  { needs }: InjectionScenario,
+  driver: ScenarioDriver,
+  scenario: InjectionScenario,
   quorum: readonly number[],
-  victim: number,
+  target: number,
 ): Promise<void> {
-  const { run, random } = stage;
+  const { run, random } = driver;
   const leader = quorum[0]!;
-  if (stage.isEnabled("read")) await submitRequest(stage, "read", leader);
-  const change = needs.find((op) => op === "add" || op === "remove");
+  if (driver.isEnabled("read")) await submitRequest(driver, "read", leader);
+  const change = listRequiredFeatures(scenario).find((op) => op === "add" || op === "remove");
   if (change !== undefined && random.chance(evenChancePercent))
-    await submitRequest(stage, change, leader);
-  if (random.chance(lowChancePercent)) return stage.takeStep("propose", leader, run.nextRequest);
+    await submitRequest(driver, change, leader);
+  // Sometimes leave the write uncommitted, for the liveness check to deal with.
+  if (random.chance(lowChancePercent)) return driver.takeStep("propose", leader, run.nextRequest);
 
-  await write(stage, quorum);
-  if (random.chance(evenChancePercent)) await flush(stage, quorum);
-  if (stage.isEnabled("compact") && random.chance(evenChancePercent))
+  await write(driver, quorum);
+  if (random.chance(evenChancePercent)) await flush(driver, quorum);
+  if (driver.isEnabled("compact") && random.chance(evenChancePercent))
     for (const id of new Set(quorum))
-      if (random.chance(evenChancePercent)) await stage.takeStep("compact", id);
-  const deposed = stage.listLeaders().find((id) => stage.termOf(id) < stage.termOf(leader));
-  if (deposed !== undefined && stage.isEnabled("read") && random.chance(evenChancePercent)) {
-    await stage.beginAction();
-    await readAtOldLeader(stage, deposed);
+      if (random.chance(evenChancePercent)) await driver.takeStep("compact", id);
+
+  const staleLeader = driver.listLeaders().find((id) => driver.termOf(id) < driver.termOf(leader));
+  if (staleLeader !== undefined && driver.isEnabled("read") && random.chance(evenChancePercent)) {
+    await driver.beginAction();
+    await readAtOldLeader(driver, staleLeader);
   }
-  for (const id of new Set([...stage.listLeaders(), victim]))
-    await stage.takeStep(stage.isEnabled("read") ? "read" : "propose", id, run.nextRequest);
+  for (const id of new Set([...driver.listLeaders(), target]))
+    await driver.takeStep(driver.isEnabled("read") ? "read" : "propose", id, run.nextRequest);
 }

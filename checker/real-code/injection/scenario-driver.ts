@@ -1,67 +1,215 @@
 /**
- * A nemesis that does no harm of its own, and holds what a scenario or a fault has left in force: a member that is cut
- * off, a delayed message or a slow job. It hands each step to its director, which may strike there.
+ * Takes the steps of a scenario, and keeps its faults in force between them.
+ *
+ * In a random run, a fault lasts for one action. In a scenario, it lasts until it is ended: after
+ * `cut 3`, every later step must keep n3's messages from arriving, until `heal`. The driver therefore
+ * remembers which links are blocked, which messages are delayed and which jobs are stalled.
+ *
+ * It is a nemesis, so that scenarios can use the same elections and deliveries as random runs. But it
+ * causes no fault by chance. Faults come only from the script, and from the FaultInjector, which can
+ * intercept each step.
  */
 
 import { union } from "es-toolkit";
 
-import type { JobKind } from "#checker/real-code/protocol/schema.ts";
-import { hasOpenEntry, type Job } from "#checker/real-code/run/member-state.ts";
+import { maxMembers, type JobKind } from "#checker/real-code/protocol/schema.ts";
+import type { CoverageMap } from "#checker/real-code/random/coverage-map.ts";
+import { faultFreeMix } from "#checker/real-code/random/fault-mix.ts";
+import type { FeatureCheck } from "#checker/real-code/random/features.ts";
+import { Nemesis, type PlannedStep } from "#checker/real-code/random/nemesis.ts";
+import type { Job } from "#checker/real-code/run/member-state.ts";
 import type { RunMessage } from "#checker/real-code/run/network.ts";
 import type { Run } from "#checker/real-code/run/run.ts";
-import type { StepOp } from "#checker/real-code/run/schedule.ts";
-import { flush, passTime } from "#checker/real-code/random/deliveries.ts";
-import type { CoverageMap } from "#checker/real-code/random/coverage-map.ts";
-import { Nemesis, type PlannedStep } from "#checker/real-code/random/nemesis.ts";
-import type { FeatureCheck } from "#checker/real-code/random/features.ts";
-import { faultFreeMix } from "#checker/real-code/random/fault-mix.ts";
 import { evenChancePercent, type Random } from "#checker/core/random.ts";
 
-/** What becomes of the messages of a member that is cut off. */
-type Fate = "lost" | "late";
+/** The connection from one member to another, in one direction. */
+export interface Link {
+  readonly from: number;
+  readonly to: number;
+}
+
+/** What happens to the messages on a blocked link when it is healed. */
+type Outcome = "dropped" | "delayed";
+
+const keyOf = ({ from, to }: Link): number => from * (maxMembers + 1) + to;
 
 export class ScenarioDriver extends Nemesis {
-  /** Takes each step in place of the stage, by calling `take`, unless a fault prevents that. */
-  direct: ((input: PlannedStep, take: () => Promise<void>) => Promise<void>) | null = null;
+  /** If set, this is called for each step. It must call `take` to let the step happen. */
+  interceptor: ((step: PlannedStep, take: () => Promise<void>) => Promise<void>) | null = null;
   hasInjectedFault = false;
 
-  readonly #cuts = new Map<number, Fate>();
-  readonly #heldLinks = new Set<string>();
-  #delayed: RunMessage[] = [];
-  #slowJobs: { readonly member: number; readonly job: Job }[] = [];
-  readonly #heldKinds = new Map<number, readonly JobKind[]>();
+  /** A partitioned member gets no ticks, so a partitioned leader does not notice that it is alone. */
+  readonly #partitioned = new Set<number>();
+  readonly #blockedLinks = new Map<number, Outcome>();
+  #delayedMessages: RunMessage[] = [];
+  #delayedJobs: { readonly member: number; readonly job: Job }[] = [];
+  readonly #stalledKinds = new Map<number, readonly JobKind[]>();
+  readonly #stalledByScript = new Set<number>();
 
-  constructor(run: Run, random: Random, guide: CoverageMap, may: FeatureCheck) {
-    // A library may spare an heir the checks that any other candidate must pass. The leader's message to that heir
-    // is delivered at once, so it may overtake others.
-    const handover = may("transfer") && may("overtaking") ? evenChancePercent : 0;
-    super(run, random, guide, may, { ...faultFreeMix, electByTransfer: handover });
+  /**
+   * @param variesElections - Whether half of the elections start with a leadership transfer. That finds
+   *   a library which spares the transferee some checks. But the old leader's message reaches the
+   *   transferee even through a partition, which a user's script would not expect.
+   */
+  constructor(
+    run: Run,
+    random: Random,
+    coverage: CoverageMap,
+    isEnabled: FeatureCheck,
+    variesElections: boolean,
+  ) {
+    const usesTransfers = variesElections && isEnabled("transfer") && isEnabled("overtaking");
+    const electByTransfer = usesTransfers ? evenChancePercent : 0;
+    super(run, random, coverage, isEnabled, { ...faultFreeMix, electByTransfer });
   }
 
-  /** The guide is not told, since it would take the situations of the scenarios for common ones. */
-  protected override take(input: PlannedStep): Promise<void> {
-    return this.direct?.(input, () => this.give(input)) ?? this.give(input);
+  /** The leader with the highest term. If there is none, requests go to n1. */
+  get leader(): number {
+    return this.findNewestLeader() ?? 1;
   }
 
-  override isHeld(message: RunMessage): boolean {
-    const { from, to } = message;
-    if (this.#cuts.has(from) || this.#cuts.has(to) || this.#heldLinks.has(`${from}>${to}`))
-      return true;
-    if (this.isStream) return this.#delayed.some((held) => held.from === from && held.to === to);
-    return this.#delayed.includes(message);
+  /** Skips the coverage map. Scenarios repeat their situations so often that those would look common. */
+  protected override take(step: PlannedStep): Promise<void> {
+    return this.interceptor?.(step, () => this.give(step)) ?? this.give(step);
   }
 
-  /** A restart lets the adapter use an ID again, so the job's cause must agree too. */
-  protected override isSlow(member: number, { id, cause, kind }: Job): boolean {
-    if (this.#heldKinds.get(member)?.includes(kind)) return true;
-    return this.#slowJobs.some(
-      (slow) => slow.member === member && slow.job.id === id && slow.job.cause === cause,
-    );
-  }
-
-  /** A restart in the middle of a scenario would be a fault that the sweep has not chosen. */
+  /** A restart before the injected fault would be a second fault, which nobody asked for. */
   override get mayRestart(): boolean {
     return this.hasInjectedFault && this.isEnabled("restart");
+  }
+
+  /** After a fault, it is normal for an action to miss its goal. */
+  override recordAction(name: string, hasSucceeded: boolean): void {
+    if (!this.hasInjectedFault) super.recordAction(name, hasSucceeded);
+  }
+
+  // The network
+
+  override isHeld(message: RunMessage): boolean {
+    if (this.#blockedLinks.has(keyOf(message))) return true;
+    // On a stream, a delayed message also holds back everything behind it.
+    if (this.isStream) return this.#delayedMessages.some((held) => keyOf(held) === keyOf(message));
+    return this.#delayedMessages.includes(message);
+  }
+
+  override areConnected(a: number, b: number): boolean {
+    const links = [keyOf({ from: a, to: b }), keyOf({ from: b, to: a })];
+    return !links.some((link) => this.#blockedLinks.has(link));
+  }
+
+  /** Lists the members that are not partitioned. */
+  listConnected(): number[] {
+    return this.members.filter((id) => !this.#partitioned.has(id));
+  }
+
+  partition(member: number, outcome: Outcome): void {
+    this.#partitioned.add(member);
+    for (const link of this.#listLinks(member)) this.blockLink(link, outcome);
+  }
+
+  /** Once a link drops its messages, it keeps doing so until it is healed. */
+  blockLink(link: Link, outcome: Outcome): void {
+    const drops = !this.isEnabled("late") || this.#blockedLinks.get(keyOf(link)) === "dropped";
+    this.#blockedLinks.set(keyOf(link), drops ? "dropped" : outcome);
+  }
+
+  /** Lists the messages in flight on these links, except those that a link drops. */
+  listWaitingMessages(links: readonly Link[]): RunMessage[] {
+    const keys = links.map(keyOf).filter((key) => this.#blockedLinks.get(key) !== "dropped");
+    return this.run.network.inFlight.filter((message) => keys.includes(keyOf(message)));
+  }
+
+  /** Ends all partitions. The messages that they have delayed stay in flight. */
+  async reconnect(): Promise<void> {
+    this.#partitioned.clear();
+    await this.#unblock(this.members.flatMap((id) => this.#listLinks(id)));
+  }
+
+  /** Ends all partitions, and delivers the messages that they have delayed. */
+  async heal(): Promise<void> {
+    this.#partitioned.clear();
+    await this.healLinks(this.members.flatMap((id) => this.#listLinks(id)));
+  }
+
+  /** Heals a member's links, except those to other partitioned members. Returns whether anything changed. */
+  async healMember(member: number): Promise<boolean> {
+    const wasPartitioned = this.#partitioned.delete(member);
+    const links = this.#listLinks(member).filter(
+      ({ from, to }) => !this.#partitioned.has(from) && !this.#partitioned.has(to),
+    );
+    return (await this.healLinks(links)) || wasPartitioned;
+  }
+
+  /** Unblocks links, and delivers the messages that they have delayed. Returns whether any was blocked. */
+  async healLinks(links: readonly Link[]): Promise<boolean> {
+    const blocked = links.filter((link) => this.#blockedLinks.has(keyOf(link)));
+    const waiting = this.listWaitingMessages(blocked);
+    await this.#unblock(blocked);
+    // A fault during one of these deliveries may block a link again.
+    for (const message of waiting) if (!this.isHeld(message)) await this.deliverInOrder([message]);
+    return blocked.length > 0;
+  }
+
+  async #unblock(links: readonly Link[]): Promise<void> {
+    const dropping = links.map(keyOf).filter((key) => this.#blockedLinks.get(key) === "dropped");
+    const dropped = this.run.network.inFlight.filter(
+      (message) => dropping.includes(keyOf(message)) && !this.#delayedMessages.includes(message),
+    );
+    for (const link of links) this.#blockedLinks.delete(keyOf(link));
+    await this.dropMessages(dropped);
+  }
+
+  #listLinks(member: number): Link[] {
+    return this.members
+      .filter((peer) => peer !== member)
+      .flatMap((peer) => [
+        { from: member, to: peer },
+        { from: peer, to: member },
+      ]);
+  }
+
+  /** Skips a message that is no longer in flight, or that would overtake another one on a stream. */
+  async deliverInOrder(messages: readonly RunMessage[]): Promise<void> {
+    const { network } = this.run;
+    for (const message of messages) {
+      const possible = this.isStream ? network.listDeliverable() : network.inFlight;
+      if (possible.includes(message)) await this.deliver(message);
+    }
+  }
+
+  /** A stream cannot lose a single message, so there we break the message's connection. */
+  async dropMessages(messages: readonly RunMessage[]): Promise<void> {
+    const { network } = this.run;
+    if (!this.isStream) {
+      network.inFlight = network.inFlight.filter((message) => !messages.includes(message));
+      return;
+    }
+    for (const message of [...messages])
+      if (network.inFlight.includes(message))
+        await this.give({ op: "disconnect", member: message.from, arg: message.to });
+  }
+
+  /** Holds one message back until `releaseMessages`. If it has already arrived, it then arrives again. */
+  delayMessage(message: RunMessage): void {
+    this.#delayedMessages.push(message);
+  }
+
+  async releaseMessages(): Promise<void> {
+    const delayed = this.#delayedMessages;
+    this.#delayedMessages = [];
+    for (const message of delayed)
+      if (this.run.network.listDeliverable().includes(message)) await this.deliver(message);
+  }
+
+  // Disks and state machines
+
+  /** An adapter may use a job's ID again after a restart, so we also compare the step that started it. */
+  protected override isSlow(member: number, { id, cause, kind }: Job): boolean {
+    if (this.#stalledKinds.get(member)?.includes(kind)) return true;
+    return this.#delayedJobs.some(
+      (delayed) =>
+        delayed.member === member && delayed.job.id === id && delayed.job.cause === cause,
+    );
   }
 
   override waitsForDisk(member: number): boolean {
@@ -69,117 +217,44 @@ export class ScenarioDriver extends Nemesis {
     return this.run.states[member]!.jobs.some(({ kind }) => kind === "write");
   }
 
-  listReachable(): number[] {
-    return this.members.filter((id) => !this.#cuts.has(id));
+  override isImpaired(member: number): boolean {
+    return this.#stalledKinds.has(member) || this.run.states[member]!.isStopped;
   }
 
-  partition(member: number, fate: Fate): void {
-    this.#cuts.set(member, this.isEnabled("late") ? fate : "lost");
-  }
-
-  holdLink(from: number, to: number): void {
-    this.#heldLinks.add(`${from}>${to}`);
-  }
-
-  async reconnect(): Promise<void> {
-    const lost = this.run.network.inFlight.filter(({ from, to }) =>
-      [from, to].some((id) => this.#cuts.get(id) === "lost"),
-    );
-    this.#cuts.clear();
-    this.#heldLinks.clear();
-    for (const message of lost) if (!this.#delayed.includes(message)) await this.#lose(message);
-  }
-
-  /** Reconnects, and lets what was held arrive, oldest first. */
-  async heal(): Promise<void> {
-    const { network } = this.run;
-    const held = network.inFlight.filter((message) => this.isHeld(message));
-    await this.reconnect();
-    for (const message of held)
-      if (network.inFlight.includes(message) && !this.isHeld(message)) await this.deliver(message);
-  }
-
-  async restartAll(): Promise<void> {
-    for (const member of this.members) await this.takeStep("restart", member);
-    for (const message of [...this.run.network.inFlight]) await this.#lose(message);
-  }
-
-  async #lose(message: RunMessage): Promise<void> {
-    const { network } = this.run;
-    if (!this.isStream) network.inFlight = network.inFlight.filter((each) => each !== message);
-    else if (network.inFlight.includes(message))
-      await this.give({ op: "disconnect", member: message.from, arg: message.to });
-  }
-
-  /** Holds a message back. If it has already arrived, it will arrive again. */
-  delay(message: RunMessage): void {
-    this.#delayed.push(message);
-  }
-
+  /** Keeps one job pending until `releaseJobs`. */
   delayJob(member: number, job: Job): void {
-    this.#slowJobs.push({ member, job });
+    this.#delayedJobs.push({ member, job });
   }
 
-  /** Gives a command, and holds the jobs that it begins. Returns whether there are any. */
-  async beginSlowJob(op: StepOp, member: number): Promise<boolean> {
-    await this.takeStep("stall", member);
-    await this.give({ op, member });
-    const { jobs } = this.run.states[member]!;
-    for (const job of jobs) this.delayJob(member, job);
-    return jobs.length > 0;
-  }
-
-  /** Lets none of a member's jobs of these kinds end. */
+  /** Keeps all of a member's jobs of these kinds pending until `releaseJobs`, including future ones. */
   async delayJobs(member: number, kinds: readonly JobKind[]): Promise<void> {
-    this.#heldKinds.set(member, union(this.#heldKinds.get(member) ?? [], kinds));
+    this.#stalledKinds.set(member, union(this.#stalledKinds.get(member) ?? [], kinds));
     if (!this.run.stalled.has(member)) await this.takeStep("stall", member);
   }
 
-  /** Lets the delayed messages arrive. */
-  async releaseMessages(): Promise<void> {
-    const delayed = this.#delayed;
-    this.#delayed = [];
-    for (const message of delayed)
-      if (this.run.network.listDeliverable().includes(message)) await this.deliver(message);
+  /** Like `delayJobs`, but later steps know of the stall, and do not wait for the member to catch up. */
+  stallForScript(member: number, kinds: readonly JobKind[]): Promise<void> {
+    this.#stalledByScript.add(member);
+    return this.delayJobs(member, kinds);
   }
 
-  /** Lets the members do the work that they were kept from. */
-  async releaseJobs(): Promise<void> {
-    this.#slowJobs = [];
-    this.#heldKinds.clear();
-    for (const member of [...this.run.stalled]) {
+  isStalledByScript(member: number): boolean {
+    return this.#stalledByScript.has(member);
+  }
+
+  /** Stops delaying a member's jobs, without finishing them. */
+  forgetStall(member: number): void {
+    this.#delayedJobs = this.#delayedJobs.filter((delayed) => delayed.member !== member);
+    this.#stalledKinds.delete(member);
+    this.#stalledByScript.delete(member);
+  }
+
+  /** Finishes the pending jobs of these members, and stops delaying new ones. */
+  async releaseJobs(members = this.members): Promise<void> {
+    for (const member of members) this.forgetStall(member);
+    for (const member of [...this.run.stalled].filter((id) => members.includes(id))) {
       if (this.isEnabled("finish")) await this.finishJobs(member);
       else await this.takeStep("sync", member);
     }
   }
-}
-
-const patienceTimeouts = 3;
-/** After a fault, a scenario may never reach its goal. */
-const ticksAfterFault = 2;
-
-export const leaderOf = (stage: ScenarioDriver): number => stage.findNewestLeader() ?? 1;
-
-/** Lets messages arrive, and time pass, until a goal is reached and the leader's followers agree with it. */
-export async function waitForConvergence(
-  stage: ScenarioDriver,
-  isReached = (): boolean => true,
-): Promise<boolean> {
-  await flush(stage, stage.members);
-  for (let left = patienceTimeouts * stage.electionTicks; left > 0; left -= 1) {
-    if (isSettled(stage) && isReached()) return true;
-    if (stage.hasInjectedFault) left = Math.min(left, ticksAfterFault);
-    await passTime(stage, stage.listReachable(), 1);
-  }
-  return false;
-}
-
-function isSettled(stage: ScenarioDriver): boolean {
-  const { states } = stage.run;
-  const leader = states[leaderOf(stage)]!;
-  const followers = [...stage.run.votersOf(leaderOf(stage)), ...(leader.learners ?? [])];
-  const agrees = (id: number): boolean =>
-    states[id]!.commit === leader.commit && states[id]!.applied.length === leader.applied.length;
-  const reachable = stage.listReachable().filter((id) => followers.includes(id));
-  return leader.isLeader && !hasOpenEntry(leader) && reachable.every(agrees);
 }

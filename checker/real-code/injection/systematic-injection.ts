@@ -1,56 +1,51 @@
 /**
- * Tries each fault at each moment of each scenario, as a test of a file system tries a crash after each write.
+ * Tries each fault at each step of each scenario, much as a file system test tries a crash after each
+ * write. Options and JSON reports call this the `sweep`.
  *
- * A *scene* is a scenario with one number of voters, and a *point* is one way in which a fault can strike in it.
- * Each run passes points, which are noted, and tries one. A *round* tries each point of a scene once, in random order,
- * with new options of the library and the next ending. Now and then a second fault follows at random.
+ * Every run has the same four parts. For example:
+ *
+ *     setup           elect n1, and commit a write
+ *     scenario        write again; n2 restarts just after it has received the entry
+ *     probe           elect n2, and let clients write and read (probes.ts)
+ *     liveness check  stop all faults, and wait for the cluster to recover
+ *
+ * We do not know a scenario's steps in advance, because they depend on the library. So the first run
+ * has no fault, and only discovers cases. Each later run tries one case, and may discover more.
  */
 
-import { minBy, range, sumBy } from "es-toolkit";
+import { minBy, sumBy } from "es-toolkit";
 
 import { maxMembers } from "#checker/real-code/protocol/schema.ts";
+import { runFurtherActions } from "#checker/real-code/random/actions.ts";
+import type { CoverageMap } from "#checker/real-code/random/coverage-map.ts";
+import type { FeatureCheck } from "#checker/real-code/random/features.ts";
+import { recoverIfUnusual } from "#checker/real-code/random/liveness-phase.ts";
+import { Nemesis, type PlannedRun } from "#checker/real-code/random/nemesis.ts";
 import { drawSeed } from "#checker/real-code/run/fault-free-cluster.ts";
 import type { Run } from "#checker/real-code/run/run.ts";
 import type { Setup } from "#checker/real-code/run/schedule.ts";
-import { recoverIfUnusual } from "#checker/real-code/random/liveness-phase.ts";
-import type { CoverageMap } from "#checker/real-code/random/coverage-map.ts";
-import { runFurtherActions } from "#checker/real-code/random/actions.ts";
-import { Nemesis, type PlannedRun } from "#checker/real-code/random/nemesis.ts";
-import type { FeatureCheck } from "#checker/real-code/random/features.ts";
 import { Random, lowChancePercent, evenChancePercent } from "#checker/core/random.ts";
-import { FaultInjector, type InjectionCase } from "./fault-injector.ts";
-import { probes, recoverFromScenario, successorProbe, runProbe } from "./probes.ts";
-import { faultDefinitions } from "./faults.ts";
-import { injectionScenarios, runScenarioSteps } from "./scenarios.ts";
-import type { InjectionScenario } from "./script.ts";
+import { CaseQueue, type QueuedCase } from "./case-queue.ts";
+import { FaultInjector } from "./fault-injector.ts";
+import { probes, recoverFromScenario, runProbe, successorProbe } from "./probes.ts";
 import { ScenarioDriver } from "./scenario-driver.ts";
+import { ScenarioRun, type ScenarioProgress } from "./scripts/scenario-run.ts";
+import type { InjectionScenario } from "./scripts/scenario.ts";
+import type { SelectedScenario } from "./select-scenarios.ts";
 
-interface Entry {
-  /** The point, in the most unusual situation in which a run has passed it. */
-  point: InjectionCase;
-  /** The seed of that run. Other options of the library may lead around the point, or to a common situation. */
-  seed: number;
-  readonly firstEnding: number;
-  tries: number;
-}
-
-interface Scene {
-  readonly scenario: InjectionScenario;
+/** A scenario with one number of voters. */
+interface ScenarioInstance {
+  readonly selection: SelectedScenario;
   readonly voters: number;
-  /** The number of scenes that its scenario has. */
-  readonly siblings: number;
-  readonly entries: Map<string, Entry>;
-  /** What this round has yet to try, by the kind of fault. */
-  readonly untried: Map<string, Entry[]>;
-  /** What it must try again with the entry's own seed. */
-  readonly missed: Entry[];
-  round: number;
+  readonly queue: CaseQueue;
+  /** The cases whose point a run with a new seed did not get to. They are retried with their own seed. */
+  readonly missed: QueuedCase[];
+  readonly progress: ScenarioProgress;
   runs: number;
   steps: number;
-  /** Whether each act has reached its goal in some run, and the prologue has left the scenario something to do. */
-  cameAbout: boolean;
 }
 
+/** The field `sweep` of the JSON report. report/schema.ts explains its names. */
 export interface InjectionCoverage {
   readonly runs: number;
   readonly faults: readonly string[];
@@ -58,7 +53,6 @@ export interface InjectionCoverage {
     readonly name: string;
     readonly runs: number;
     readonly cameAbout: boolean;
-    /** The numbers of voters with which it has come about. */
     readonly sizes: readonly number[];
     readonly moments: number;
     readonly points: number;
@@ -66,207 +60,197 @@ export interface InjectionCoverage {
   }[];
 }
 
-/** What a run counts as while it is under way. */
+/** The first step of a user's script that no run with this number of voters got past. */
+export interface UnreachedStep {
+  readonly file: string;
+  readonly line: number;
+  readonly step: string;
+  readonly voters: number;
+  readonly attempts: number;
+}
+
+/** Many runs are in progress at once. When we divide the budget, each counts as this many steps until it ends. */
 export const expectedSteps = 150;
 
-const drawsPerPlan = 8;
-
-const needsSpare = ({ needs }: InjectionScenario): boolean =>
-  needs.includes("add") || needs.includes("addLearner");
+/** Only a run without a fault can show that a scenario reaches its goals. Until one has, this many runs have no fault. */
+const faultFreeRuns = { count: 2, outOf: 16 };
 
 export class SystematicInjection {
-  readonly #scenes: Scene[];
-  /** How often each fault has been planned in each situation, in any scene. */
-  readonly #plans = new Map<string, number>();
+  readonly #instances: ScenarioInstance[];
+  #continuedRuns = 0;
 
-  /** @param sizes - The numbers of voters that are allowed. */
   constructor(
-    private readonly guide: CoverageMap,
-    private readonly may: FeatureCheck,
-    hasSpares: boolean,
-    sizes: readonly number[] = range(1, maxMembers + 1),
-    scenarios = injectionScenarios,
+    scenarios: readonly SelectedScenario[],
+    private readonly coverageMap: CoverageMap,
+    private readonly isEnabled: FeatureCheck,
   ) {
-    this.#scenes = scenarios
-      .filter((scenario) => scenario.needs.every(may) && (hasSpares || !needsSpare(scenario)))
-      .flatMap((scenario) => createScenes(scenario, listSizes(scenario, sizes)));
+    const timesChosen = new Map<string, number>();
+    this.#instances = scenarios.flatMap((selection) =>
+      selection.sizes.map((voters) => ({
+        selection,
+        voters,
+        queue: new CaseQueue(timesChosen),
+        missed: [],
+        progress: { reachedSteps: 0, misses: selection.scenario.steps.map(() => 0) },
+        runs: 0,
+        steps: 0,
+      })),
+    );
   }
 
-  /** Chooses the next run. The scenarios share the steps, but a scene that has had more rounds gets fewer. */
-  plan(random: Random, createRun: (setup: Setup) => Run): PlannedRun {
-    const scene = minBy(
-      this.#scenes,
-      ({ steps, siblings, round }) => steps * siblings * (round + 1),
+  /** Plans a run that tries one case. */
+  planInjection(random: Random, createRun: (setup: Setup) => Run): PlannedRun {
+    // All scenarios get the same number of steps, but an instance gets fewer with each pass that it completes.
+    const instance = minBy(
+      this.#instances,
+      ({ steps, selection, queue }) => steps * selection.sizes.length * (queue.passes + 1),
     )!;
-    scene.steps += expectedSteps;
-    scene.runs += 1;
-    const retried = scene.missed.pop();
-    const entry = retried ?? this.#takeEntry(scene, random);
+    const { queue, missed } = instance;
+    const isFaultFree =
+      !hasReachedGoals(instance) && instance.runs % faultFreeRuns.outOf < faultFreeRuns.count;
+    instance.steps += expectedSteps;
+    instance.runs += 1;
+
+    const retried = isFaultFree ? undefined : missed.pop();
+    const planned = isFaultFree ? undefined : (retried ?? queue.take(random));
+    // A new seed gives the library new options, with which it may behave differently at the same point.
     const keepsSeed =
-      entry !== undefined && (entry === retried || random.chance(evenChancePercent));
-    const seed = keepsSeed ? entry.seed : drawSeed(random);
+      planned !== undefined && (planned === retried || random.chance(evenChancePercent));
+    const seed = keepsSeed ? planned.seed : drawSeed(random);
+    const addsSecondFault = random.chance(planned?.attempts ? evenChancePercent : lowChancePercent);
 
-    const own = new Random(seed);
-    const stage = new ScenarioDriver(createRun(drawSetup(scene, own)), own, this.guide, this.may);
-    const strikesTwice = random.chance(entry?.tries ? evenChancePercent : lowChancePercent);
-    const director = new FaultInjector(stage, entry?.point ?? null, strikesTwice);
-
+    const driver = this.#createDriver(instance, new Random(seed), createRun);
+    const injector = new FaultInjector(driver, planned?.injectionCase ?? null, addsSecondFault);
     const drive = async (): Promise<void> => {
       try {
-        await play(scene, entry, stage, director);
+        await runCase(instance, planned, driver, injector);
       } finally {
-        scene.steps += stage.run.observations.length - expectedSteps;
-        for (const point of director.points) this.#addEntry(scene, point, seed, random);
-        if (entry && director.hasTriedPoint) entry.tries += 1;
-        else if (entry && !keepsSeed) scene.missed.push(entry);
+        instance.steps += driver.run.observations.length - expectedSteps;
+        for (const discovered of injector.discoveredCases) queue.add(discovered, seed, random);
+        if (planned && injector.hasTriedCase) planned.attempts += 1;
+        else if (planned && !keepsSeed) missed.push(planned);
       }
     };
-    return { nemesis: stage, drive };
+    return { nemesis: driver, drive };
   }
 
-  /** Chooses a run that takes a scenario without a fault, and then random moves. */
-  planMoves(random: Random, createRun: (setup: Setup) => Run): PlannedRun {
-    const scene = random.pick(this.#scenes);
-    const { prologue, acts } = scene.scenario;
-    const run = createRun(drawSetup(scene, random));
-    const nemesis = new Nemesis(run, random, this.guide, this.may);
+  /** Plans a run that follows a scenario without any fault, and then continues with random actions. */
+  planContinuation(random: Random, createRun: (setup: Setup) => Run): PlannedRun {
+    const instance = this.#instances[this.#continuedRuns++ % this.#instances.length]!;
+    const driver = this.#createDriver(instance, random, createRun);
+    const nemesis = new Nemesis(driver.run, random, this.coverageMap, this.isEnabled);
     const drive = async (): Promise<void> => {
-      const stage = new ScenarioDriver(run, random, this.guide, this.may);
-      if (await runScenarioSteps(stage, [...prologue, ...acts])) scene.cameAbout = true;
+      try {
+        await new ScenarioRun(driver, instance.selection.scenario, instance.progress).runToEnd();
+      } finally {
+        nemesis.actionResults.push(...driver.actionResults);
+      }
       await runFurtherActions(nemesis);
     };
     return { nemesis, drive };
   }
 
-  /** Returns undefined while no point is known. The run then has no fault, and finds some. */
-  #takeEntry(scene: Scene, random: Random): Entry | undefined {
-    const { entries, untried } = scene;
-    if (entries.size === 0) return undefined;
-    if (untried.size === 0) {
-      scene.round += 1;
-      for (const entry of entries.values()) enqueue(scene, entry);
-    }
-
-    // The many restarts and slow jobs must not crowd out the few failed jobs, nor the appends the snapshots.
-    const all = [...untried.values()];
-    const favored = all.filter(([entry]) => faultDefinitions[entry!.point.fault].isFavored);
-    const queues = favored.length > 0 && random.chance(evenChancePercent) ? favored : all;
-    const drawn = Array.from({ length: drawsPerPlan }, () => random.pick(random.pick(queues)));
-    const entry = minBy(drawn, ({ point }) => this.#countPlans(point))!;
-    this.#plans.set(namePlan(entry.point), this.#countPlans(entry.point) + 1);
-
-    const kind = nameKind(entry.point);
-    const queue = untried.get(kind)!;
-    queue.splice(queue.indexOf(entry), 1);
-    if (queue.length === 0) untried.delete(kind);
-    return entry;
+  #createDriver(
+    { selection, voters }: ScenarioInstance,
+    random: Random,
+    createRun: (setup: Setup) => Run,
+  ): ScenarioDriver {
+    const members = Math.min(maxMembers, voters + random.pick(selection.standby));
+    const run = createRun({ members, voters, seed: drawSeed(random) });
+    const isBuiltIn = selection.scenario.file === undefined;
+    return new ScenarioDriver(run, random, this.coverageMap, this.isEnabled, isBuiltIn);
   }
 
-  #countPlans(point: InjectionCase): number {
-    return this.#plans.get(namePlan(point)) ?? 0;
+  summarizeCoverage(): InjectionCoverage {
+    const byScenario = Map.groupBy(this.#instances, ({ selection }) => selection.scenario);
+    const scenarios = [...byScenario].map(([scenario, group]) =>
+      summarizeScenario(scenario, group),
+    );
+    const faults = this.#instances
+      .flatMap(listCases)
+      .map(({ injectionCase }) => injectionCase.fault);
+    return {
+      runs: sumBy(scenarios, ({ runs }) => runs),
+      faults: [...new Set(faults)].sort(),
+      scenarios,
+    };
   }
 
-  #addEntry(scene: Scene, point: InjectionCase, seed: number, random: Random): void {
-    const key = `${point.moment} ${nameKind(point)} ${point.victim} ${point.releaseAfter}`;
-    const known = scene.entries.get(key);
-    if (known === undefined) {
-      const entry = { point, seed, firstEnding: random.drawInteger(probes.length), tries: 0 };
-      scene.entries.set(key, entry);
-      enqueue(scene, entry);
-    } else if (point.situation === known.point.situation) {
-      known.seed = seed;
-    } else if (this.#countPlans(point) <= this.#countPlans(known.point)) {
-      Object.assign(known, { point, seed });
-    }
-  }
-
-  get coverage(): InjectionCoverage {
-    const listEntries = (scene: Scene): Entry[] => [...scene.entries.values()];
-    const countMoments = (scene: Scene): number =>
-      new Set(listEntries(scene).map(({ point }) => point.moment)).size;
-
-    const byScenario = Map.groupBy(this.#scenes, ({ scenario }) => scenario.name);
-    const scenarios = [...byScenario].map(([name, scenes]) => {
-      const entries = scenes.flatMap(listEntries);
-      const sizes = scenes.filter(({ cameAbout }) => cameAbout).map(({ voters }) => voters);
-      return {
-        name,
-        runs: sumBy(scenes, ({ runs }) => runs),
-        cameAbout: sizes.length > 0,
-        sizes,
-        moments: sumBy(scenes, countMoments),
-        points: entries.length,
-        tried: entries.filter(({ tries }) => tries > 0).length,
-      };
-    });
-    const faults = new Set(this.#scenes.flatMap(listEntries).map(({ point }) => point.fault));
-    return { runs: sumBy(scenarios, ({ runs }) => runs), faults: [...faults].sort(), scenarios };
+  listUnreachedSteps(): UnreachedStep[] {
+    return this.#instances
+      .filter((instance) => !hasReachedGoals(instance))
+      .map(({ selection: { scenario }, voters, progress: { reachedSteps, misses } }) => {
+        const { line, text } = scenario.steps[reachedSteps]!;
+        return { file: scenario.name, line, step: text, voters, attempts: misses[reachedSteps]! };
+      });
   }
 }
 
-/** If the user or the adapter allows none of a scenario's usual sizes, the next larger one will do. */
-function listSizes(scenario: InjectionScenario, allowed: readonly number[]): number[] {
-  const largest = needsSpare(scenario) ? maxMembers - 1 : maxMembers;
-  const possible = range(scenario.sizes[0]!, largest + 1).filter((size) => allowed.includes(size));
-  const usual = possible.filter((size) => scenario.sizes.includes(size));
-  return usual.length > 0 ? usual : possible.slice(0, 1);
-}
-
-function drawSetup({ voters, scenario }: Scene, random: Random): Setup {
-  const spares = needsSpare(scenario) ? random.pick([1, 2]) : 0;
-  return { members: Math.min(maxMembers, voters + spares), voters, seed: drawSeed(random) };
-}
-
-const createScenes = (scenario: InjectionScenario, sizes: readonly number[]): Scene[] =>
-  sizes.map((voters) => ({
-    scenario,
-    voters,
-    siblings: sizes.length,
-    entries: new Map(),
-    untried: new Map(),
-    missed: [],
-    round: 0,
-    runs: 0,
-    steps: 0,
-    cameAbout: false,
-  }));
-
-async function play(
-  scene: Scene,
-  entry: Entry | undefined,
-  stage: ScenarioDriver,
-  director: FaultInjector,
+/** Takes the steps of one run. `planned` is undefined if the run has no fault. */
+async function runCase(
+  { selection: { scenario }, progress }: ScenarioInstance,
+  planned: QueuedCase | undefined,
+  driver: ScenarioDriver,
+  injector: FaultInjector,
 ): Promise<void> {
-  const { scenario } = scene;
-  stage.usedFeatures.push(`sweep/${scenario.name}`);
-  const isPrepared = await runScenarioSteps(stage, scenario.prologue);
-  if (entry !== undefined && (await recoverIfUnusual(stage))) return;
-  await director.beginScenario();
-  const isReached = await runScenarioSteps(stage, scenario.acts);
-  if (isPrepared && isReached && director.points.length > 0) scene.cameAbout = true;
+  const script = new ScenarioRun(driver, scenario, progress);
+  driver.usedFeatures.push(`sweep/${scenario.name}`);
+  await script.runSetup();
+  if (planned !== undefined && (await recoverIfUnusual(driver))) return;
 
-  // A run that has missed its point shows nothing new, unless the scenario itself has gone wrong.
-  if (entry !== undefined && !stage.hasInjectedFault && isReached) return;
-  if (entry !== undefined && stage.hasInjectedFault) {
-    const isCutOff = !stage.listReachable().includes(entry.point.victim);
-    const next = probes[(entry.firstEnding + entry.tries) % probes.length]!;
-    const ending = isCutOff ? successorProbe : next;
-    await director.beginEnding();
-    if (!isCutOff && (await recoverIfUnusual(stage))) return;
-    const { chosen } = stage.run.clients;
-    const writes = chosen.length;
-    await runProbe(stage, scenario, ending, entry.point.victim);
-    // A recovery costs as much as all the rest, and a cluster that has just served clients is seldom stuck.
-    const hasServed = ending.length > 0 && chosen.length > writes;
-    if (hasServed && stage.random.chance(evenChancePercent)) return;
+  await injector.endSetup();
+  await script.runToEnd();
+
+  if (planned !== undefined && driver.hasInjectedFault) {
+    await injector.endScenario();
+    if (!(await probeForDamage(driver, scenario, planned))) return;
+  } else if (planned !== undefined && script.hasReachedGoals) {
+    // The run never got to its injection point, and was an ordinary run of the scenario.
+    return;
   }
-  await recoverFromScenario(stage, scenario);
+  await recoverFromScenario(driver, scenario);
 }
 
-const nameKind = ({ fault, releaseAfter }: InjectionCase): string =>
-  `${fault} ${releaseAfter !== undefined}`;
-const namePlan = (point: InjectionCase): string => `${nameKind(point)} ${point.situation}`;
+/** Runs the case's next probe. Returns whether a liveness check should follow. */
+async function probeForDamage(
+  driver: ScenarioDriver,
+  scenario: InjectionScenario,
+  { injectionCase: { target }, firstProbe, attempts }: QueuedCase,
+): Promise<boolean> {
+  const isPartitioned = !driver.listConnected().includes(target);
+  if (!isPartitioned && (await recoverIfUnusual(driver))) return false;
 
-function enqueue({ untried }: Scene, entry: Entry): void {
-  untried.getOrInsert(nameKind(entry.point), []).push(entry);
+  const probe = isPartitioned ? successorProbe : probes[(firstProbe + attempts) % probes.length]!;
+  const { chosen } = driver.run.clients;
+  const writesBefore = chosen.length;
+  await runProbe(driver, scenario, probe, target);
+
+  // A liveness check costs as much as the rest of the run, and a cluster that has just committed a write is seldom stuck.
+  const hasCommitted = probe.length > 0 && chosen.length > writesBefore;
+  return !hasCommitted || driver.random.chance(evenChancePercent);
+}
+
+const hasReachedGoals = ({ selection, progress }: ScenarioInstance): boolean =>
+  progress.reachedSteps === selection.scenario.steps.length;
+
+const listCases = ({ queue }: ScenarioInstance): QueuedCase[] => [...queue.cases.values()];
+
+function summarizeScenario(
+  { name }: InjectionScenario,
+  instances: readonly ScenarioInstance[],
+): InjectionCoverage["scenarios"][number] {
+  const cases = instances.flatMap(listCases);
+  const countPoints = (instance: ScenarioInstance): number =>
+    new Set(listCases(instance).map(({ injectionCase }) => injectionCase.point)).size;
+  // If there are no cases, the setup has left the scenario nothing to do, so it did not really happen.
+  const reached = instances.filter((each) => hasReachedGoals(each) && each.queue.cases.size > 0);
+  return {
+    name,
+    runs: sumBy(instances, ({ runs }) => runs),
+    cameAbout: reached.length > 0,
+    sizes: reached.map(({ voters }) => voters),
+    moments: sumBy(instances, countPoints),
+    points: cases.length,
+    tried: cases.filter(({ attempts }) => attempts > 0).length,
+  };
 }

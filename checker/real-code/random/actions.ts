@@ -71,9 +71,14 @@ const faultSchedules = {
 const isFaultSchedule = (action: ActionName): action is keyof typeof faultSchedules =>
   action in faultSchedules;
 
-export function drawSetup(random: Random, sizes = defaultSizes, hasStandby: boolean): Setup {
+/** @param standbyCounts - The numbers of standby members to pick from, each repeated by its weight. */
+export function drawSetup(
+  random: Random,
+  sizes = defaultSizes,
+  standbyCounts: readonly number[],
+): Setup {
   const voters = random.pick(sizes);
-  const standby = hasStandby ? random.pick([0, 0, 1, 2]) : 0;
+  const standby = random.pick(standbyCounts);
   return { members: Math.min(maxMembers, voters + standby), voters, seed: drawSeed(random) };
 }
 

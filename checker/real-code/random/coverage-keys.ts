@@ -15,7 +15,7 @@ import {
   lastIndexOf,
   type MemberState,
 } from "#checker/real-code/run/member-state.ts";
-import type { Observation } from "#checker/real-code/run/run.ts";
+import type { Observation } from "#checker/real-code/run/observation.ts";
 
 const pairFacts = {
   peerLeads: 1,

@@ -9,7 +9,8 @@
 import { minBy } from "es-toolkit";
 
 import type { RunMessage } from "#checker/real-code/run/network.ts";
-import type { Observation, Run } from "#checker/real-code/run/run.ts";
+import type { Observation } from "#checker/real-code/run/observation.ts";
+import type { Run } from "#checker/real-code/run/run.ts";
 import type { StepOp } from "#checker/real-code/run/schedule.ts";
 import { classifyPair, compare, hasConflict, pairClasses } from "./coverage-keys.ts";
 

@@ -15,7 +15,9 @@ import {
   type ReportedLog,
 } from "#checker/real-code/run/member-state.ts";
 import type { OptionalField } from "#checker/real-code/run/properties.ts";
-import type { Observation, Run } from "#checker/real-code/run/run.ts";
+import type { Observation } from "#checker/real-code/run/observation.ts";
+import type { Run } from "#checker/real-code/run/run.ts";
+import { isRestartOp } from "#checker/real-code/run/schedule.ts";
 import type { RemovableName } from "./features.ts";
 
 /** What the earlier responses of a run have shown about one member. */
@@ -50,7 +52,7 @@ const maxTransferTicks = 2;
 
 const isWin = ({ before, after }: Effect): boolean =>
   after.isLeader && (!before.isLeader || after.term !== before.term);
-const isRestart = ({ command, step }: Effect): boolean => command.op === "restart" && step > 0;
+const isRestart = ({ command, step }: Effect): boolean => isRestartOp(command.op) && step > 0;
 
 function movesLogStart(effect: Effect): boolean {
   const [old, now] = [effect.history.log, effect.after.log];
@@ -203,7 +205,7 @@ export function visitEffects(
     history.state = after;
     history.log = after.log ?? history.log;
     if (command.op === "stall") history.hasSilentStall = true;
-    if (command.op === "sync" || command.op === "restart") history.hasSilentStall = false;
+    if (command.op === "sync" || isRestartOp(command.op)) history.hasSilentStall = false;
     if (command.op === "tick") history.transferTicks -= 1;
     if (command.step?.op === "timeout" || after.isLeader) history.transferTicks = 0;
     if (command.op === "transfer" && before.isLeader && command.arg !== member)

@@ -87,7 +87,10 @@ export async function addDelayedCandidate(
   await raiseTerm(nemesis, candidate, voters.slice(1));
 }
 
-/** Lets a member time out and ask these voters, until it leads. Returns whether it does. */
+/**
+ * Lets a member time out and ask `voters` for their votes, up to `attempts` times. Returns whether
+ * it leads afterwards.
+ */
 export async function runElection(
   nemesis: Nemesis,
   candidate: number,
@@ -97,21 +100,28 @@ export async function runElection(
   const { network } = nemesis.run;
   const others = voters.filter((id) => id !== candidate);
   const hasWon = (): boolean => nemesis.isLeader(candidate);
+  if (hasWon()) return true;
+  const shouldWin = attempts >= 3 && nemesis.hasSupport(candidate, voters);
 
-  // A lease may outlast half of the longest timeout, so voters that stay silent get more ticks.
+  // We first try without ending leases, since that takes steps and may start other campaigns.
   let isIgnored = nemesis.hasSeenLease;
   for (let attempt = 0; attempt < attempts && !hasWon(); attempt += 1) {
-    // A voter with a lease may also refuse, and a restart may begin a new lease. So the last attempt waits.
+    // A lease does not always show as silence: some voters refuse instead. And some libraries start
+    // a new lease on a restart. So the last attempt always lets time pass, and restarts nobody.
     const isLast = attempt > 0 && attempt === attempts - 1;
     if (isIgnored || isLast || (attempt === 1 && !nemesis.hasSeenLease))
       await endLeases(nemesis, others, !isLast);
     await nemesis.beginAction();
-    await startCampaign(nemesis, candidate);
+    // A transfer can fail where a timeout works, for example if the transferee lags behind its leader.
+    await (isLast ? nemesis.takeStep("timeout", candidate) : startCampaign(nemesis, candidate));
     const sentBefore = network.sent.length;
     await flush(nemesis, voters, hasWon);
     isIgnored = others.length > 0 && network.sent.length === sentBefore;
     nemesis.hasSeenLease ||= isIgnored;
   }
+
+  if (shouldWin) nemesis.recordAction("electing a chosen member", hasWon());
+  if (hasWon()) nemesis.newLeader = candidate;
   return hasWon();
 }
 
@@ -154,7 +164,10 @@ export async function tellTerm(nemesis: Nemesis, member: number): Promise<void> 
   if (news !== undefined) await nemesis.deliver(news);
 }
 
-/** A lease may keep voters from answering. It ends with a restart, or with the shortest election timeout. */
+/**
+ * Ends the voters' leases, by restarting them or by advancing their clocks by about the shortest
+ * election timeout.
+ */
 async function endLeases(
   nemesis: Nemesis,
   voters: readonly number[],
@@ -162,12 +175,15 @@ async function endLeases(
 ): Promise<void> {
   const { random, electionTicks } = nemesis;
   for (const id of voters) {
+    // A candidate has no lease. More ticks would only raise its term beyond that of our own candidate.
+    if (nemesis.run.states[id]!.isCandidate) continue;
     const ticks = nemesis.isLeader(id) ? electionTicks + 1 : Math.ceil(electionTicks / 2);
     if (mayRestart && nemesis.mayRestart && random.chance(evenChancePercent))
       await nemesis.takeStep("restart", id);
     else await nemesis.takeStep("tick", id, ticks);
 
-    // It may have begun to campaign, and on a stream no candidate could overtake that.
+    // The ticks may have made the voter campaign. On a stream, our candidate's messages could not
+    // overtake that campaign, so we break its connections.
     const { network, nextStepId } = nemesis.run;
     const sent = network.inFlight.filter(({ cause }) => cause === nextStepId - 1);
     for (const peer of nemesis.isStream ? new Set(sent.map(({ to }) => to)) : [])
@@ -235,10 +251,16 @@ async function campaignAside(
  * Lets a member campaign until it has raised its term, which may take a pre-vote. Its real vote
  * requests stay in flight.
  */
-export async function raiseTerm(nemesis: Nemesis, member: number, voters: readonly number[]) {
+export async function raiseTerm(
+  nemesis: Nemesis,
+  member: number,
+  voters: readonly number[],
+): Promise<boolean> {
   const term = nemesis.termOf(member);
   await startCampaign(nemesis, member);
   await flush(nemesis, [member, ...voters], () => nemesis.termOf(member) > term);
+  // If the adapter reports no terms, we cannot tell whether it worked.
+  return nemesis.termOf(member) > term || nemesis.run.states[member]!.term === undefined;
 }
 
 /**

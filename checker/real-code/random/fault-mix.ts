@@ -134,9 +134,9 @@ export const faultFreeMix: FaultMix = {
   disconnect: 0,
 };
 
-const allJobs: readonly JobKind[] = ["write", "snapshot", "apply"];
+export const allJobKinds: readonly JobKind[] = ["write", "snapshot", "apply"];
 const slowJobChoices: readonly (readonly JobKind[])[] = [
-  allJobs,
+  allJobKinds,
   ["write", "snapshot"],
   ["apply"],
   ["apply"],
@@ -168,7 +168,7 @@ export function chooseFaultMix(
   const pickIf = (isPossible: boolean, percents: readonly number[]): number =>
     isPossible ? random.pick(percents) : 0;
   const mayOvertake = network !== "stream";
-  const slowJobs = isEnabled("finish") ? random.pick(slowJobChoices) : allJobs;
+  const slowJobs = isEnabled("finish") ? random.pick(slowJobChoices) : allJobKinds;
   return {
     actions,
     slowJobs,

@@ -47,7 +47,9 @@ export async function createStaleLeader(nemesis: Nemesis, leader: number): Promi
   if (interrupted !== "read") await leaveReadOpen(nemesis, leader);
   await requestWithDelayedReplies(nemesis, interrupted, leader, nemesis.pickGroup(leader));
 
-  const voters = await electCompetitor(nemesis, [leader]);
+  const wasLeader = nemesis.isLeader(leader);
+  // A delayed candidate would often be the old leader, which must step down to campaign.
+  const voters = await electCompetitor(nemesis, [leader], { addsDelayedCandidate: false });
   if (voters === null) return;
   // The new leader may have inherited a membership change that it does not know to be committed. It
   // must not accept another one yet.
@@ -58,6 +60,8 @@ export async function createStaleLeader(nemesis: Nemesis, leader: number): Promi
       voters[0]!,
     );
   await serveClient(nemesis, voters);
+  if (wasLeader)
+    nemesis.recordAction("replacing a leader without its knowledge", nemesis.isLeader(leader));
   if (!nemesis.isLeader(leader)) return;
 
   await nemesis.beginAction();
@@ -93,7 +97,7 @@ async function reelect(nemesis: Nemesis, leader: number, successor: number): Pro
     await nemesis.deliver(next);
   }
   const voters = nemesis.pickQuorum(leader, (id) => nemesis.isAhead(id, leader));
-  if (await runElection(nemesis, leader, voters, 3)) await followUpWithRead(nemesis, 100);
+  if (await electAgain(nemesis, leader, voters)) await followUpWithRead(nemesis, 100);
 }
 
 /**
@@ -126,7 +130,7 @@ export async function reelectFormerLeader(nemesis: Nemesis, leader: number): Pro
     (id) => minority.includes(id) || nemesis.isAhead(id, leader),
   );
   await prepare(nemesis, leader);
-  if (!(await runElection(nemesis, leader, quorum, 3))) return;
+  if (!(await electAgain(nemesis, leader, quorum))) return;
   if (random.chance(evenChancePercent)) await submitRequest(nemesis, "propose", leader);
   await flush(nemesis, random.chance(evenChancePercent) ? quorum : quorum.slice(0, -1));
 
@@ -164,7 +168,7 @@ export async function deliverStaleTermAppends(nemesis: Nemesis, leader: number):
     await nemesis.takeStep("restart", leader);
   await prepare(nemesis, leader);
   const quorum = nemesis.pickQuorum(leader, (id) => nemesis.isAhead(id, leader));
-  if (!(await runElection(nemesis, leader, quorum, 3))) return;
+  if (!(await electAgain(nemesis, leader, quorum))) return;
   if (random.chance(evenChancePercent)) await submitRequest(nemesis, "propose", leader);
   await tellTerm(nemesis, competitor);
 
@@ -187,6 +191,20 @@ export async function deliverStaleTermAppends(nemesis: Nemesis, leader: number):
   }
 }
 
+async function electAgain(
+  nemesis: Nemesis,
+  leader: number,
+  voters: readonly number[],
+): Promise<boolean> {
+  const shouldWin = nemesis.hasSupport(leader, voters);
+  const term = nemesis.termOf(leader);
+  const hasWon = await runElection(nemesis, leader, voters, 3);
+  // A former leader that has not noticed its successor "wins" without an election.
+  const isReelected = hasWon && (term === 0 || nemesis.termOf(leader) > term);
+  if (shouldWin) nemesis.recordAction("electing a former leader again", isReelected);
+  return hasWon;
+}
+
 /**
  * Elects a random member without the votes of `avoided`. Returns it and its voters, or null on
  * failure.
@@ -194,6 +212,7 @@ export async function deliverStaleTermAppends(nemesis: Nemesis, leader: number):
 async function electCompetitor(
   nemesis: Nemesis,
   avoided: readonly number[],
+  { addsDelayedCandidate = true } = {},
 ): Promise<number[] | null> {
   const competitors = difference(nemesis.members, avoided).filter(
     (id) => !nemesis.isLeader(id) && nemesis.couldWin(id, avoided),
@@ -205,7 +224,7 @@ async function electCompetitor(
     (id) => avoided.includes(id) || nemesis.isAhead(id, competitor),
   );
   await prepare(nemesis, competitor);
-  await addDelayedCandidate(nemesis, voters);
+  if (addsDelayedCandidate) await addDelayedCandidate(nemesis, voters);
   return (await runElection(nemesis, competitor, voters, 3)) ? voters : null;
 }
 

@@ -22,7 +22,7 @@ export const removableParts = {
  * Some commands only inform the library, for example of a broken connection. They cannot be
  * disabled, because we would then blame the library for something that it could not know.
  */
-const removableOps = optionalOps.filter((op) => op !== "disconnect" && op !== "suspect");
+const removableOps = optionalOps.filter((op) => !["disconnect", "suspect", "join"].includes(op));
 
 export type RemovableName = keyof typeof removableParts | OptionalOp;
 export const removableNames = [...Object.keys(removableParts), ...removableOps] as RemovableName[];
@@ -46,6 +46,8 @@ const prerequisites: Partial<Record<SearchFeature, readonly SearchFeature[]>> = 
   overtaking: ["late"],
   "random/rareMessages": ["late"],
   finish: ["stall"],
+  crash: ["stall", "restart"],
+  tornRestart: ["stall", "restart"],
   fail: ["stall", "restart"],
 };
 

@@ -188,7 +188,10 @@ export class FollowUps {
 
 type FollowUp = () => Promise<void>;
 
-/** Lets the first member of a group, which leads, commit a write with the others. */
+/**
+ * Submits a write to the first member of `group`, which should be the leader, and lets it commit
+ * with the others.
+ */
 export async function write(nemesis: Nemesis, group: readonly number[]): Promise<void> {
   const { run } = nemesis;
   const leader = group[0]!;
@@ -196,14 +199,22 @@ export async function write(nemesis: Nemesis, group: readonly number[]): Promise
   const isApplied = (): boolean => run.states[leader]!.applied.includes(value);
   const isWaiting = (): boolean => run.clients.waiting.values().some(({ id }) => id === value);
 
+  const shouldCommit =
+    nemesis.isLeader(leader) &&
+    nemesis.hasSupport(leader, group) &&
+    group.every((id) => nemesis.termOf(id) <= nemesis.termOf(leader));
+  const name = nemesis.newLeader === leader ? "a write right after an election" : "a write";
+  nemesis.newLeader = undefined;
+
   await nemesis.takeStep("propose", leader, value);
   await flush(nemesis, group, isApplied);
   for (let left = 3; left > 0 && !isApplied() && nemesis.isLeader(leader); left -= 1) {
-    // A new leader may turn clients away until it has heard from a quorum.
+    // A new leader may refuse writes until it has heard from a quorum, so submit the write again.
     if (!isWaiting()) await nemesis.takeStep("propose", leader, (value = run.nextRequest));
     await nemesis.takeStep("timeout", leader);
     await flush(nemesis, group, isApplied);
   }
+  if (shouldCommit) nemesis.recordAction(name, isApplied());
 }
 
 /**

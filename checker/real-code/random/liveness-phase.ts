@@ -8,8 +8,9 @@
  * now.
  */
 
-import { difference, minBy, range } from "es-toolkit";
+import { difference, minBy, range, windowed } from "es-toolkit";
 
+import { maxMembers } from "#checker/real-code/protocol/schema.ts";
 import { drawSeed } from "#checker/real-code/run/fault-free-cluster.ts";
 import {
   hasOpenEntry,
@@ -58,9 +59,17 @@ export async function recoverWithTasks(nemesis: Nemesis): Promise<void> {
   const down = random.chance(evenChancePercent) ? pickLastFault(nemesis).down : [];
 
   const tasks = random.shuffle(listLivenessGoals(nemesis)).slice(0, 2);
-  if (random.chance(rejoinPercent)) tasks.splice(1, 1, "incident");
+  if (random.chance(rejoinPercent)) tasks.splice(1, 1, pickRejoinGoal(nemesis));
+  else if (random.chance(evenChancePercent)) tasks.push(...listRepeatGoal(nemesis));
   await recover(run, { seed: drawSeed(random), down, tasks });
 }
+
+const listRepeatGoal = ({ isEnabled }: Nemesis): LivenessGoalName[] =>
+  isEnabled("random/repeatedRequest") ? ["repeat"] : [];
+
+/** A member returns from a partition, or from a reboot. Those are twice as likely, since either a follower or the leader reboots. */
+const pickRejoinGoal = ({ random, isEnabled }: Nemesis): LivenessGoalName =>
+  isEnabled("restart") && random.drawInteger(3) > 0 ? "reboot" : "incident";
 
 /**
  * Submits a request to the leader, and loses some or all of its messages. A leader can get stuck
@@ -90,9 +99,14 @@ export function drawTasks(
   percentOf: (goal: LivenessGoalName) => number,
 ): LivenessGoalName[] {
   const isJoint = nemesis.run.states.some(({ outgoing }) => outgoing?.length);
-  return listLivenessGoals(nemesis).filter(
+  const goals = listLivenessGoals(nemesis).filter(
     (goal) => (goal === "change" && isJoint) || nemesis.random.chance(percentOf(goal)),
   );
+
+  // These two take a member down for a long time, so a check has at most one of them, at its end.
+  if (nemesis.random.chance(percentOf("incident") / 2)) return [...goals, pickRejoinGoal(nemesis)];
+  if (nemesis.random.chance(percentOf("repeat") / 4)) return [...goals, ...listRepeatGoal(nemesis)];
+  return goals;
 }
 
 /**
@@ -159,11 +173,12 @@ function listMinorities({ run, random, members }: Nemesis): number[][] {
   const { voters } = run.setup;
   const size = Math.floor((voters - 1) / 2);
   if (run.options.hello.limits?.includes("own-quorums")) return [];
-  if (run.hasMembershipChanges)
-    return random
-      .shuffle(members)
-      .map((id) => [id])
-      .filter((down) => canGoOn(run, difference(members, down)));
+  if (run.hasMembershipChanges) {
+    const singles = random.shuffle(members).map((id) => [id]);
+    // A cluster that has grown to five voters must also do without two.
+    const pairs = members.length === maxMembers ? windowed(singles.flat(), 2) : [];
+    return [...singles, ...pairs].filter((down) => canGoOn(run, difference(members, down)));
+  }
 
   if (size === 0) return [];
   const order = random.shuffle(range(1, voters + 1));
@@ -192,9 +207,12 @@ function classifyRoles(
 
   return running.flatMap((id) => {
     const roles = [view, states[id]!].map((state) => nameRole(state, id));
+    const isNeeded = !isQuorumOf(view, difference(running, [id]));
+    // A voter that has missed the addition of the best candidate must still vote for it.
+    if (roles[1] === "voter" && !listAllVoters(states[id]!).includes(newest))
+      return [`unknown candidate ${isNeeded} ${hasLeader}`];
     if (roles[0] === roles[1] && (roles[0] === "voter" || roles[0] === "outsider")) return [];
     const lag = nemesis.isAhead(newest, id) ? 1 + Number(compacts) : 0;
-    const isNeeded = !isQuorumOf(view, difference(running, [id]));
     return [`${roles.join()} ${lag} ${isNeeded} ${hasLeader} ${withOtherVoters.length > 1}`];
   });
 }

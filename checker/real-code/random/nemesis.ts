@@ -43,7 +43,16 @@ export interface PlannedRun {
   readonly drive: () => Promise<void>;
 }
 
+/** Whether one attempt of a scripted action, such as electing a chosen member, reached its goal. */
+export interface ActionResult {
+  readonly name: string;
+  readonly hasSucceeded: boolean;
+}
+
 export class Nemesis {
+  readonly actionResults: ActionResult[] = [];
+  /** The member that `runElection` has just elected, until it gets its first write. */
+  newLeader: number | undefined;
   /** The actions and faults used so far. The benchmark reads them to tell what found a bug. */
   readonly usedFeatures: SearchFeature[] = [];
   /** The ID of the current action's first step. Messages that were sent before it count as delayed. */
@@ -119,10 +128,43 @@ export class Nemesis {
     return this.run.stalled.has(member) && this.faultMix.slowJobs.includes("write");
   }
 
-  #takeStepAndFinishJobs(input: PlannedStep): Promise<void> {
-    const taken = this.take(input);
-    if (!this.run.stalled.has(input.member)) return taken;
-    return taken.then(() => this.finishJobs(input.member));
+  /** Whether messages can pass between two members, in both directions. */
+  areConnected(_a: number, _b: number): boolean {
+    return true;
+  }
+
+  /** Whether a fault may keep the member from doing its part in an action. */
+  isImpaired(member: number): boolean {
+    return this.run.stalled.has(member) || this.run.states[member]!.isStopped;
+  }
+
+  /**
+   * Counts an attempt of a scripted action. The actions assume things about the library, such as when
+   * it accepts a write. If an assumption is wrong, they fail silently, and so does the search. Call
+   * this only for attempts that should succeed, so that a low success rate is worth a warning.
+   */
+  recordAction(name: string, hasSucceeded: boolean): void {
+    this.actionResults.push({ name, hasSucceeded });
+  }
+
+  /** Tests whether a member should get a quorum from `group`, given the faults in force and the logs. */
+  hasSupport(member: number, group: readonly number[]): boolean {
+    const supporters = group.filter(
+      (id) => !this.isImpaired(id) && this.areConnected(member, id) && !this.isAhead(id, member),
+    );
+    const isVoter = this.run.votersOf(member).includes(member);
+    return isVoter && supporters.includes(member) && this.isQuorum(member, supporters);
+  }
+
+  /** Tests whether `ids` are a quorum of the configuration that `member` has. */
+  isQuorum(member: number, ids: readonly number[]): boolean {
+    return isQuorumOf({ ...this.run.states[member]!, voters: this.run.votersOf(member) }, ids);
+  }
+
+  #takeStepAndFinishJobs(step: PlannedStep): Promise<void> {
+    const taken = this.take(step);
+    if (!this.run.stalled.has(step.member)) return taken;
+    return taken.then(() => this.finishJobs(step.member));
   }
 
   /** Finishes the jobs of a stalled member that are not slow, one by one. */
@@ -135,10 +177,10 @@ export class Nemesis {
   }
 
   /** Takes a step. If it is a delivery, also records it in the coverage map. */
-  protected async take(input: PlannedStep): Promise<void> {
+  protected async take(step: PlannedStep): Promise<void> {
     const { run, coverage } = this;
-    const deliveries = input.message && coverage.noteDelivery(run, input.message);
-    await this.give(input);
+    const deliveries = step.message && coverage.noteDelivery(run, step.message);
+    await this.give(step);
     if (deliveries) coverage.noteEffect(deliveries, run.observations.at(-1)!);
   }
 
@@ -182,7 +224,12 @@ export class Nemesis {
   }
 
   findNewestLeader(): number | undefined {
-    return maxBy(this.listLeaders(), (id) => this.termOf(id));
+    const leaders = this.listLeaders();
+    if (leaders.length < 2 || this.highestTerm > 0) return maxBy(leaders, (id) => this.termOf(id));
+    // The adapter reports no terms, so take the leader that was elected last.
+    return this.run.observations.findLast(
+      ({ member, before }) => leaders.includes(member) && !before.isLeader,
+    )?.member;
   }
 
   termOf(member: number): number {

@@ -6,6 +6,7 @@
  * handle one membership change correctly, but accept a second one before the first has committed.
  */
 
+import type { Run } from "#checker/real-code/run/run.ts";
 import type { StepOp } from "#checker/real-code/run/schedule.ts";
 import { lowChancePercent, evenChancePercent } from "#checker/core/random.ts";
 import type { Nemesis } from "./nemesis.ts";
@@ -54,11 +55,28 @@ export async function submitRequest(
       if (random.chance(lowChancePercent))
         await changeMembers(nemesis, random.pick(changeNames.filter(nemesis.isEnabled)), member);
       return;
-    case "timeout":
     case "restart":
+      return restartMember(nemesis, pickRestartOp(nemesis, member), member);
+    case "timeout":
     case "compact":
       return nemesis.takeStep(name, member);
   }
+}
+
+type RestartOp = "restart" | "crash" | "tornRestart";
+
+/** In a torn restart, each bit of the argument says whether one pending write survives. */
+const tornRestartMasks = 2 ** 16;
+
+export function restartMember(nemesis: Nemesis, op: RestartOp, member: number): Promise<void> {
+  const arg = op === "tornRestart" ? nemesis.random.drawInteger(tornRestartMasks) : 0;
+  return nemesis.takeStep(op, member, arg);
+}
+
+/** The kinds of restart differ only in what happens to unsynced writes, which only a stalled member has. */
+function pickRestartOp({ run, random, isEnabled }: Nemesis, member: number): RestartOp {
+  const ops = (["restart", "crash", "tornRestart"] as const).filter(isEnabled);
+  return ops.length > 1 && run.stalled.has(member) ? random.pick(ops) : "restart";
 }
 
 /** Ends one pending job of a stalled member, perhaps with an error, or else ends the whole stall. */
@@ -84,10 +102,15 @@ export function listTargets({ run, isEnabled }: Nemesis, op: ChangeName, member:
     return run.members.filter((id) => !present.includes(id) && mayJoin(id));
   }
 
-  // Never remove the last of the initial voters.
-  const staying = run.members.filter((id) => id <= run.setup.voters && !run.removed.has(id));
-  return run.members.filter((id) => present.includes(id) && staying.some((other) => other !== id));
+  return run.members.filter((id) => present.includes(id) && keepsInitialVoter(run, id));
 }
+
+/**
+ * Tests whether an initial voter remains if `target` is removed. We cannot know which of the requested
+ * changes will take effect, so this is how we avoid ever asking for a cluster without voters.
+ */
+export const keepsInitialVoter = ({ members, setup, removed }: Run, target: number): boolean =>
+  members.some((id) => id <= setup.voters && id !== target && !removed.has(id));
 
 async function changeMembers(nemesis: Nemesis, op: ChangeName, member: number): Promise<void> {
   const { random } = nemesis;

@@ -19,7 +19,7 @@ import type { Run } from "#checker/real-code/run/run.ts";
 import type { Setup } from "#checker/real-code/run/schedule.ts";
 import { runInitialActions, runFurtherActions } from "#checker/real-code/random/actions.ts";
 import type { Nemesis } from "#checker/real-code/random/nemesis.ts";
-import type { RunOrigin } from "#checker/real-code/search/search.ts";
+import type { RunOrigin } from "#checker/real-code/search/run-planner.ts";
 import {
   lowChancePercent,
   evenChancePercent,

@@ -77,6 +77,7 @@ export function buildTestReport(
 ): TestReport {
   const { statistics, earlyEnd } = result;
   const { firstDifference, ...repeats } = statistics.repeats;
+  const { count: errorCount, first: firstError } = statistics.loggedErrors;
   const notChecked = listNotChecked(result, options);
   const isChecked = (name: PropertyName): boolean =>
     notChecked.every(({ names }) => !names.includes(name)) &&
@@ -100,6 +101,10 @@ export function buildTestReport(
     ...(earlier.length > 0 && { earlierFiles: earlier }),
     ...(result.hasCutRecovery && { hasCutRecovery: true }),
     ...pick(statistics, ["exercised", "recoveries", "incidents"]),
+    incidentsByKind: [...statistics.incidentsByKind].map(([kind, counts]) => ({ kind, ...counts })),
+    ...(firstError && { loggedErrors: { count: errorCount, first: firstError } }),
+    passingRuns: statistics.passing.runs,
+    passingRunsByTag: Object.fromEntries(statistics.passing.byTag),
     ...(statistics.hasIdleRestarts && { hasIdleRestarts: true }),
     situations: listPossibleSituations(result, options),
     actions: [...statistics.actions].map(([name, counts]) => ({ name, ...counts })),

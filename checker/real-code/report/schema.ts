@@ -160,8 +160,20 @@ export const testReportSchema = createDocumentSchema(
       /** The checks that we gave up, because a membership change may have left the running members no quorum. */
       abandoned: Type.Optional(countSchema),
     }),
-    /** The recoveries after a follower was cut off and returned, and in how many the leader was deposed. */
+    /** The checks in which a member returned from an outage, and in how many the leader had to step down. */
     incidents: strictObject({ ...worstCaseFields, deposed: countSchema }),
+    /** The same checks, by the kind of outage. */
+    incidentsByKind: Type.Optional(
+      Type.Array(
+        strictObject({
+          kind: stringEnum("partition", "followerReboot", "leaderReboot"),
+          ...worstCaseFields,
+          deposed: countSchema,
+        }),
+      ),
+    ),
+    /** The number of errors that the library logged, and the lines of the first one. */
+    loggedErrors: Type.Optional(strictObject({ count: countSchema, first: textsSchema })),
     /** The properties that were checked. */
     checked: Type.Array(propertySchema),
     /** Properties, faults and requests that were not checked, with the reason. */

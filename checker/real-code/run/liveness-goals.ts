@@ -14,6 +14,7 @@ import { writeToAll } from "./convergence.ts";
 import type { FaultFreeCluster } from "./fault-free-cluster.ts";
 import { labelMember } from "./labels.ts";
 import { rejoinAfterPartition, rejoinAfterReboot } from "./rejoin.ts";
+import { writeDespiteRepeatedRequest } from "./repeated-request.ts";
 import type { LivenessGoalName } from "./schedule.ts";
 import { reachGoal, stableLeaderTimeouts } from "./wait-for-goal.ts";
 
@@ -36,6 +37,8 @@ export function pursueLivenessGoal(
       return rejoinAfterPartition(cluster);
     case "reboot":
       return rejoinAfterReboot(cluster);
+    case "repeat":
+      return writeDespiteRepeatedRequest(cluster);
   }
 }
 

@@ -64,7 +64,7 @@ export async function rejoinAfterReboot(cluster: FaultFreeCluster): Promise<bool
 }
 
 /** Tests whether the cluster would keep its majority without any one of its running voters. */
-function canSpareOneVoter(cluster: FaultFreeCluster): boolean {
+export function canSpareOneVoter(cluster: FaultFreeCluster): boolean {
   const { run, leader } = cluster;
   if (run.options.hello.limits?.includes("own-quorums")) return false;
   const voters = run.votersOf(leader);

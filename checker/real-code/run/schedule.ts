@@ -99,6 +99,7 @@ export const livenessGoalNames = [
   "transfer",
   "incident",
   "reboot",
+  "repeat",
 ] as const;
 export type LivenessGoalName = (typeof livenessGoalNames)[number];
 

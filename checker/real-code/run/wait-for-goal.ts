@@ -24,6 +24,8 @@ export interface RunGoal {
   readonly submit?: () => Promise<void>;
   /** Set this if `submit` submits writes. The client then neither drops their messages nor adds writes of its own. */
   readonly submitsWrites?: boolean;
+  /** Set this to call `submit` in every tick, instead of once per election timeout. */
+  readonly submitsInEveryTick?: true;
   /** Set this if the goal must be reached while no client writes at all. */
   readonly forbidsExtraWrites?: true;
   /** Returns a clause such as "no read was served". */
@@ -115,6 +117,7 @@ class RetryingClient {
 
   get isAttemptDue(): boolean {
     if (this.goal.submit === undefined) return false;
+    if (this.goal.submitsInEveryTick) return true;
     const { leaderSince, now, electionTicks } = this.cluster;
     // With a fixed pause, every retry could hit the same phase of one of the library's timers.
     const pauseTicks = electionTicks + ((this.#attempts - 1) % 3);

@@ -1,10 +1,15 @@
 /**
- * The search of a library's real code. It starts runs until its steps are used up, half of them in the sweep and half
- * in random moves. Whenever one fails in a new way, the others come to their end, that failure is investigated, and
- * the search goes on.
+ * Runs the main loop of `quorate test`: it starts runs until its steps or its time are used up.
+ *
+ * Many runs are in progress at once, each in its own cluster slot of an adapter process, so that we
+ * can send their commands in batches. run-planner.ts decides what each run does.
+ *
+ * When a run fails in a new way, we stop starting runs and let the others end. The failure is then
+ * reproduced and shrunk (failure-list.ts), and the search continues. So one search can report
+ * several bugs, and a common failure does not hide a rare one.
  */
 
-import { clamp, range } from "es-toolkit";
+import { range } from "es-toolkit";
 
 import {
   maySendAhead,
@@ -23,92 +28,100 @@ import type { PropertyName } from "#checker/real-code/run/properties.ts";
 import { replaySchedule } from "#checker/real-code/run/replay.ts";
 import { Run, type RunOptions } from "#checker/real-code/run/run.ts";
 import type { Setup } from "#checker/real-code/run/schedule.ts";
-import type { InjectionScenario } from "#checker/real-code/injection/script.ts";
-import {
-  expectedSteps,
-  SystematicInjection,
-  type InjectionCoverage,
+import type {
+  InjectionCoverage,
+  UnreachedStep,
 } from "#checker/real-code/injection/systematic-injection.ts";
-import type { UnreachedGoal } from "#checker/real-code/report/schema.ts";
 import { isConfirmed } from "#checker/verdict/real-code.ts";
 import { LimitReachedError, type StopReason } from "#checker/core/explore/limits.ts";
 import { Random } from "#checker/core/random.ts";
 import { formatWithThousandsSeparators } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { FailureList, type FailureOptions } from "./failure-list.ts";
-import { CoverageMap } from "#checker/real-code/random/coverage-map.ts";
-import { drawSetup, runInitialActions } from "#checker/real-code/random/actions.ts";
-import { Nemesis, type PlannedRun } from "#checker/real-code/random/nemesis.ts";
+import type { Nemesis } from "#checker/real-code/random/nemesis.ts";
 import {
   createFeatureCheck,
   type SearchFeature,
   type FeatureCheck,
 } from "#checker/real-code/random/features.ts";
+import { RunPlanner, type PlannerOptions } from "./run-planner.ts";
 import { Statistics } from "./statistics.ts";
 
-export interface SearchOptions extends AdapterOptions, FailureOptions {
-  /** The number of commands that the search may give. Confirming and shrinking a failure come on top. */
+export interface SearchOptions extends AdapterOptions, FailureOptions, PlannerOptions {
+  /**
+   * The number of commands that the search may send. Reproducing and shrinking a failure do not
+   * count.
+   */
   readonly steps: number;
   readonly seed: number;
-  /** The most processes of the adapter that search at a time. */
+  /** The largest number of adapter processes at a time. */
   readonly jobs: number;
-  /** The sizes of the clusters, in place of the adapter's. Those clusters have no spares. */
-  readonly members?: readonly number[] | undefined;
-  /** With `members`, the number of standby members that each cluster has besides its voters. */
-  readonly standby?: number | undefined;
   readonly skip: readonly PropertyName[];
   readonly without: readonly SearchFeature[];
   readonly maxRounds?: number | undefined;
-  /** Makes the runs, in place of random moves from the start. */
-  readonly origin?: RunOrigin;
-  /** Replaces the scenarios of the sweep, and begins each random run. */
-  readonly scenario?: InjectionScenario | undefined;
   readonly stopsAtFirst: boolean;
-  /** Is called after each run, with the moves, or the scenario and the faults, that it was made of. */
-  readonly onRun?: (run: Run, ingredients: readonly SearchFeature[]) => void;
+  /** Called after each run, with the actions, or the scenario and the faults, that the run has used. */
+  readonly onRun?: (run: Run, usedFeatures: readonly SearchFeature[]) => void;
 }
 
-export interface RunOrigin {
-  drawSetup(random: Random): Setup;
-  drive(nemesis: Nemesis): Promise<void>;
-}
-
-/** Why a search has ended before its last step. */
+/** Why a search ended before its last step. "deaths" means that the adapter kept crashing. */
 export type EarlyEnd = Exclude<StopReason, "states"> | "first" | "hang" | "deaths";
 
 export interface TestOutcome {
-  /** The adapter's own answer, or null if a limit came first. */
+  /** The adapter's response to "hello", or null if a limit was reached before it came. */
   readonly hello: Hello | null;
   readonly steps: number;
   readonly earlyEnd: EarlyEnd | null;
   readonly statistics: Statistics;
+  /** Absent if systematic fault injection was disabled. */
   readonly sweep?: InjectionCoverage;
-  readonly unreachedGoals?: readonly UnreachedGoal[];
+  /** Present if the user supplied scripts. */
+  readonly unreachedGoals?: readonly UnreachedStep[];
   readonly failures: FailureList["failures"];
   readonly known: FailureList["known"];
-  /** Whether a limit has cut recoveries short, and not even the oldest could be finished. */
+  /**
+   * True if a limit interrupted some liveness checks, and we could not even finish the oldest. It
+   * may have been stuck.
+   */
   readonly hasCutRecovery: boolean;
 }
 
 /**
- * The more runs are under way, the later each one ends. So a search adds lanes slowly, to report an easy bug
- * early, and gives them up toward its end, so that its limit cuts few runs short.
+ * Limits how many runs are in progress. The more there are, the later each one ends. So we add one
+ * slot for every 500 steps taken, to report an easy bug early. And we keep only one for every 400
+ * steps left, so that the end of the search cuts few runs short.
  */
-const stepsPerLane = { taken: 500, left: 400 };
-/** Shrinking tries this many candidates at a time. More would mostly be tried in vain. */
-const shrinkingLanes = 4;
-/** A recovery with an election shows best whether timers repeat. The first such runs are repeated, and few others. */
-const repeatedRuns = { first: 4, interval: 200 };
+const stepsPerSlot = { taken: 500, left: 400 };
+/**
+ * Shrinking tries this many candidates at once. It continues from the first that fails, so more
+ * would mostly be wasted.
+ */
+const shrinkingSlots = 4;
+/**
+ * Which runs we replay to check that the adapter is deterministic: every 200th, and the first four
+ * in which a timer started an election, because unseeded timers are the most common cause.
+ */
+const replayedRuns = { first: 4, interval: 200 };
 
-/** What a search has left open when its time is up may take this share of that time on top. */
-const overtime = { share: 0.25, minMs: 5000, maxMs: 60_000 };
+/**
+ * When the time is up, some failures may be unconfirmed, and some recoveries unfinished. We keep a share
+ * of `--max-seconds` for those, and allow a short grace period beyond it for very small limits.
+ */
+const reserve = { share: 0.1, maxMs: 60_000, graceMs: 3000 };
 
-/** The `steps` of a search that only its time ends. */
+/** The value of `steps` for a search that is limited only by time. */
 export const unlimitedSteps = Number.MAX_SAFE_INTEGER;
 
-/** @throws UsageError if the adapter does not start or gives a wrong answer, or if an option has no effect on it. */
+/**
+ * @throws UsageError if the adapter does not start or breaks the protocol, or if an option does not
+ *   fit the adapter.
+ */
 export async function searchAdapter(options: SearchOptions): Promise<TestOutcome> {
-  await using pool = new AdapterPool(options);
+  const { limits } = options;
+  const reserveMs = Math.min(reserve.share * limits.remainingMs, reserve.maxMs);
+  const searchLimits = limits.with({ deadlineMs: limits.options.deadlineMs - reserveMs });
+  await using pool = new AdapterPool({ ...options, limits: searchLimits });
+
   let hello;
   try {
     hello = await pool.greet();
@@ -122,15 +135,12 @@ export async function searchAdapter(options: SearchOptions): Promise<TestOutcome
 }
 
 class Search {
-  readonly #guide = new CoverageMap();
   readonly #statistics = new Statistics();
   readonly #seeds: Random;
-  readonly #may: FeatureCheck;
+  readonly #isEnabled: FeatureCheck;
   readonly #runOptions: RunOptions;
   readonly #failures: FailureList;
-  readonly #sweep: SystematicInjection;
-  /** How many more steps the sweep has had than the random moves. */
-  #sweepLead = 0;
+  readonly #planner: RunPlanner;
   #stopReason: StopReason | null = null;
   #startedRuns = 0;
 
@@ -141,21 +151,10 @@ class Search {
   ) {
     const { skip, without, maxRounds, steps, jobs } = options;
     this.#seeds = new Random(options.seed);
-    this.#may = createFeatureCheck(hello, without);
-    const { members, scenario } = options;
-    const sizes = members ?? hello.sizes ?? undefined;
-    const lacking = scenario?.needs.find((need) => !this.#may(need));
-    if (lacking !== undefined)
-      throw new UsageError(`${scenario!.name} needs "${lacking}", which is not in use.`);
-    const scenarios = scenario && [scenario];
-    this.#sweep = new SystematicInjection(
-      this.#guide,
-      this.#may,
-      members === undefined,
-      sizes,
-      scenarios,
-    );
-    const ops = hello.ops?.filter((op) => this.#may(op as SearchFeature)) ?? [];
+    this.#isEnabled = createFeatureCheck(hello, without);
+    this.#planner = new RunPlanner(hello, this.#isEnabled, options);
+
+    const ops = hello.ops?.filter((op) => this.#isEnabled(op as SearchFeature)) ?? [];
     const common = { hello: { ...hello, ops }, skip, maxRounds };
     this.#runOptions = {
       ...common,
@@ -167,22 +166,27 @@ class Search {
       ...options,
       ...common,
       livenessTimeouts: livenessTimeouts.full,
-      lanes: hello.clusters ? shrinkingLanes : Math.min(jobs, shrinkingLanes),
-      sizes: sizes ?? range(1, maxMembers + 1),
+      lanes: hello.clusters ? shrinkingSlots : Math.min(jobs, shrinkingSlots),
+      sizes: this.#planner.sizes ?? range(1, maxMembers + 1),
     };
     this.#failures = new FailureList({ ...options, ...investigation }, this.#statistics);
   }
 
   async perform(): Promise<TestOutcome> {
-    const { limits, stopsAtFirst } = this.options;
-    const overtimeMs = clamp(overtime.share * limits.remainingMs, overtime.minMs, overtime.maxMs);
-    await this.#keepLimits(this.#takeRuns());
+    const { limits, stopsAtFirst, scenarios } = this.options;
+    const { injection } = this.#planner;
+    const warning = this.#planner.findSizeWarning();
+    if (warning !== undefined) limits.progress.print(warning);
+
+    await this.#runWithinLimits(this.#takeRuns());
 
     const earlyEnd = this.#findEarlyEnd();
     if (earlyEnd === null || earlyEnd === "time") {
       await this.pool.stop();
-      const extended = limits.with({ deadlineMs: limits.options.deadlineMs + overtimeMs });
-      await this.#keepLimits(this.#failures.examineRest(this.#takenSteps, stopsAtFirst, extended));
+      const extended = limits.with({ deadlineMs: limits.options.deadlineMs + reserve.graceMs });
+      await this.#runWithinLimits(
+        this.#failures.examineRest(this.#takenSteps, stopsAtFirst, extended),
+      );
     }
 
     return {
@@ -190,7 +194,8 @@ class Search {
       steps: this.#takenSteps,
       earlyEnd: this.#findEarlyEnd(),
       statistics: this.#statistics,
-      ...(this.#may("sweep") && { sweep: this.#sweep.coverage }),
+      ...(this.#isEnabled("sweep") && { sweep: injection.summarizeCoverage() }),
+      ...(scenarios && { unreachedGoals: injection.listUnreachedSteps() }),
       failures: this.#failures.finish(this.#takenSteps),
       known: this.#failures.known,
       hasCutRecovery: this.#failures.oldestCut !== undefined,
@@ -200,10 +205,11 @@ class Search {
   async #takeRuns(): Promise<void> {
     const { jobs, steps, stopsAtFirst } = this.options;
     while (this.#takenSteps < steps && this.#findEarlyEnd() === null) {
-      // Once a process has died, each run gets one to itself, so that it is clear which run was the cause.
+      // Once a process has crashed, each run gets a process to itself, so that we can tell which
+      // run was the cause.
       const isShared = this.hello.clusters === true && this.#failures.deaths === 0;
-      await this.pool.serve(isShared ? maxClusterSlots : jobs, jobs, (lane, busyLanes) =>
-        this.#mayStartRun(busyLanes, isShared) ? this.#takeRun(lane, isShared) : null,
+      await this.pool.serve(isShared ? maxClusterSlots : jobs, jobs, (slot, busySlots) =>
+        this.#mayStartRun(busySlots, isShared) ? this.#takeRun(slot, isShared) : null,
       );
       // An investigation starts processes of its own, and there must never be more than `jobs`.
       if (this.#failures.hasNew) await this.pool.stop();
@@ -221,67 +227,54 @@ class Search {
     return this.#failures.findReasonToGiveUp();
   }
 
-  #mayStartRun(busyLanes: number, isShared: boolean): boolean {
+  #mayStartRun(busySlots: number, isShared: boolean): boolean {
     const { left } = this.#runOptions.budget;
     if (isShared && this.#failures.deaths > 0) return false;
     if (left === 0 || this.#failures.hasNew || this.#findEarlyEnd() !== null) return false;
-    return busyLanes <= Math.min(this.#takenSteps / stepsPerLane.taken, left / stepsPerLane.left);
+    return busySlots <= Math.min(this.#takenSteps / stepsPerSlot.taken, left / stepsPerSlot.left);
   }
 
-  async #takeRun(lane: ClusterSlot, isShared: boolean): Promise<void> {
+  async #takeRun(slot: ClusterSlot, isShared: boolean): Promise<void> {
     const number = this.#startedRuns++;
     const random = new Random(this.#seeds.drawInteger(2 ** 32));
     const options = { ...this.#runOptions, sendsAhead: isShared && maySendAhead(this.hello) };
-    const createRun = (setup: Setup): Run => new Run(lane, setup, options);
-    const isSwept = this.#may("sweep") && (this.#sweepLead <= 0 || !this.#may("random"));
-    const { nemesis, drive } = isSwept
-      ? this.#sweep.plan(random, createRun)
-      : this.#planMoves(random, createRun);
+    const createRun = (setup: Setup): Run => new Run(slot, setup, options);
+    const planned = this.#planner.plan(random, createRun);
+    const { nemesis } = planned;
     const { run } = nemesis;
 
-    const sign = isSwept ? 1 : -1;
-    this.#sweepLead += sign * expectedSteps;
-    const isComplete = await this.#keepLimits(run.execute(drive), run);
-    this.#sweepLead += sign * (run.observations.length - expectedSteps);
+    const isComplete = await this.#runWithinLimits(run.execute(planned.drive), run);
+    planned.finish();
     this.#noteRun(nemesis, isShared);
     if (run.violation !== undefined || !isComplete) return;
 
     const hasTimedElection = (run.recovery?.cost?.ticks ?? 0) > 0;
-    const isAmongFirst = hasTimedElection && this.#statistics.repeats.runs < repeatedRuns.first;
-    if (isAmongFirst || number % repeatedRuns.interval === 0)
-      await this.#keepLimits(this.#repeat(lane, run, isShared));
+    const isAmongFirst = hasTimedElection && this.#statistics.repeats.runs < replayedRuns.first;
+    if (isAmongFirst || number % replayedRuns.interval === 0)
+      await this.#runWithinLimits(this.#replay(slot, run, isShared));
   }
 
-  #planMoves(random: Random, createRun: (setup: Setup) => Run): PlannedRun {
-    const { origin, scenario } = this.options;
-    if (scenario !== undefined) return this.#sweep.planMoves(random, createRun);
-    const run = createRun(origin?.drawSetup(random) ?? this.#drawSetup(random));
-    const nemesis = new Nemesis(run, random, this.#guide, this.#may);
-    return { nemesis, drive: () => origin?.drive(nemesis) ?? runInitialActions(nemesis) };
-  }
-
-  #noteRun({ run, usedFeatures: ingredients }: Nemesis, isShared: boolean): void {
-    this.options.onRun?.(run, ingredients);
+  #noteRun({ run, usedFeatures, actionResults }: Nemesis, isShared: boolean): void {
+    this.options.onRun?.(run, usedFeatures);
     this.#statistics.addRun(run);
+    this.#statistics.addActions(actionResults);
     this.#rejectUncountableRounds(run);
     this.#showProgress();
     if (run.violation !== undefined) this.#failures.add(run, this.#takenSteps, isShared);
   }
 
-  async #repeat(lane: ClusterSlot, run: Run, isShared: boolean): Promise<void> {
-    const repeat = await replaySchedule(lane, run.schedule, this.#runOptions, "similar");
-    if (repeat.violation?.death === undefined) this.#statistics.addRepeat(run, repeat);
-    if (repeat.violation !== undefined) this.#failures.add(repeat, this.#takenSteps, isShared);
+  async #replay(slot: ClusterSlot, run: Run, isShared: boolean): Promise<void> {
+    const replay = await replaySchedule(slot, run.schedule, this.#runOptions, "similar");
+    if (replay.violation?.death === undefined) this.#statistics.addRepeat(run, replay);
+    if (replay.violation !== undefined) this.#failures.add(replay, this.#takenSteps, isShared);
   }
 
-  #drawSetup(random: Random) {
-    const { members } = this.options;
-    const hasSpares = members === undefined && (this.#may("add") || this.#may("addLearner"));
-    return drawSetup(random, members ?? this.hello.sizes ?? undefined, hasSpares);
-  }
-
-  /** Returns false if a limit or another run's panic has ended the work, which may be that of `run`. */
-  async #keepLimits(work: Promise<void>, run?: Run): Promise<boolean> {
+  /**
+   * Awaits `work`, and returns false if a limit or another run's panic has interrupted it.
+   *
+   * @param run - The run that `work` executes, if any.
+   */
+  async #runWithinLimits(work: Promise<void>, run?: Run): Promise<boolean> {
     try {
       await work;
       return true;
@@ -301,7 +294,7 @@ class Search {
   #rejectUncountableRounds({ states }: Run): void {
     const lacksTerm = states.some(({ isLeader, term }) => isLeader && term === undefined);
     if (lacksTerm && this.options.maxRounds !== undefined)
-      throw new UsageError('--max-rounds needs the field "term" in the answers of the adapter.');
+      throw new UsageError('--max-rounds needs the field "term" in the responses of the adapter.');
   }
 
   #showProgress(): void {

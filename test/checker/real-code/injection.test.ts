@@ -1,14 +1,15 @@
-/** The sweep tries what it says, and a clean search says what it has not reached. */
+/** Systematic fault injection tries what it says, and a clean search says what it has not reached. */
 
-import { sumBy } from "es-toolkit";
+import { noop, sumBy } from "es-toolkit";
 import { expect, test } from "vitest";
 
 import { lastIndexOf } from "#checker/real-code/run/member-state.ts";
 import type { Run } from "#checker/real-code/run/run.ts";
 import type { Step } from "#checker/real-code/run/schedule.ts";
 import type { SearchOptions } from "#checker/real-code/search/search.ts";
+import { Limits } from "#checker/core/explore/limits.ts";
 import { injectedFaultNames } from "#checker/real-code/injection/faults.ts";
-import { injectionScenarios } from "#checker/real-code/injection/scenarios.ts";
+import { listBuiltInScenarios } from "#checker/real-code/injection/scenarios.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
 import { extendedTest, slowTest } from "#test/support/suite.ts";
 import { neededBy } from "#test/tools/real-code/needed-by.ts";
@@ -19,11 +20,11 @@ async function collectRuns(
   command: string[],
   options: Pick<SearchOptions, "seed" | "steps"> & Partial<SearchOptions>,
 ) {
-  const runs: { run: Run; ingredients: string }[] = [];
+  const runs: { run: Run; features: string }[] = [];
   const result = await searchCommand(command, {
     without: ["random"],
-    onRun: (run, ingredients) =>
-      runs.push({ run, ingredients: ingredients.join().replaceAll("sweep/", "") }),
+    onRun: (run, features) =>
+      runs.push({ run, features: features.join().replaceAll("sweep/", "") }),
     ...options,
   });
   expect(result.failures.map(({ run }) => run.violation!.message)).toStrictEqual([]);
@@ -33,7 +34,7 @@ async function collectRuns(
 const nameStep = ({ op, member, message, job }: Step): string =>
   `${message?.type ?? job?.kind ?? op} ${member}`;
 
-/** Lists what lies between the second write, which begins the scenario "a write", and the first restart. */
+/** Lists what lies between the second write, which begins the scenario "one-write", and the first restart. */
 function listStepsBeforeRestart({ steps }: Run): string {
   const start = steps.findIndex(({ op, arg }) => op === "propose" && arg === 2);
   const end = steps.findIndex(({ op }) => op === "restart");
@@ -54,33 +55,33 @@ slowTest("a member restarts after each step of a write, and the count says so", 
     without: onlyFaults("restart"),
   });
 
-  const swept = runs.filter(({ ingredients }) => ingredients.startsWith("a write,restart"));
-  expect([...new Set(swept.map(({ run }) => listStepsBeforeRestart(run)))].sort()).toStrictEqual([
-    "propose 1",
-    "propose 1, Append 2",
-    "propose 1, Append 2, Stored 1",
-    "propose 1, Append 2, Stored 1, tick 1",
-    "propose 1, Append 2, Stored 1, tick 1, tick 2, Append 2",
-  ]);
-  expect(sweep!.scenarios.find(({ name }) => name === "a write")).toMatchObject({
+  const injected = runs.filter(({ features }) => features.startsWith("one-write,restart"));
+  expect([...new Set(injected.map(({ run }) => listStepsBeforeRestart(run)))].sort()).toStrictEqual(
+    [
+      "propose 1",
+      "propose 1, Append 2",
+      "propose 1, Append 2, Stored 1",
+      "propose 1, Append 2, Stored 1, tick 1",
+      "propose 1, Append 2, Stored 1, tick 1, tick 2, Append 2",
+    ],
+  );
+  expect(sweep!.scenarios.find(({ name }) => name === "one-write")).toMatchObject({
     points: 5,
     tried: 5,
   });
 });
 
-slowTest("a sole voter crashes before and after each job of a write", async (context) => {
+slowTest("a single voter crashes before and after each job of a write", async (context) => {
   const { runs } = await collectRuns(textbookCommand("plain"), {
     seed: getTestSeed(context),
     steps: 10_000,
     members: [1],
     without: [...onlyFaults("restart"), "compact"],
   });
-  const swept = runs.filter(({ ingredients }) => ingredients.startsWith("a write,restart"));
-  expect([...new Set(swept.map(({ run }) => listStepsBeforeRestart(run)))].sort()).toStrictEqual([
-    "propose 1",
-    "propose 1, write 1",
-    "propose 1, write 1, apply 1",
-  ]);
+  const injected = runs.filter(({ features }) => features.startsWith("one-write,restart"));
+  expect([...new Set(injected.map(({ run }) => listStepsBeforeRestart(run)))].sort()).toStrictEqual(
+    ["propose 1", "propose 1, write 1", "propose 1, write 1, apply 1"],
+  );
 });
 
 slowTest.for([
@@ -94,11 +95,9 @@ slowTest.for([
     without: [...onlyFaults("lost write"), ...lacks],
   });
   const logLengths = runs
-    .filter(({ ingredients }) => ingredients === "a write,lost write")
+    .filter(({ features }) => features === "one-write,lost write")
     .map(({ run }) => {
-      const restart = run.observations.findIndex(
-        ({ command: order }) => order.step?.op === "restart",
-      );
+      const restart = run.observations.findIndex(({ command }) => command.step?.op === "restart");
       const past = run.observations.slice(0, restart + 1);
       const states = [1, 2].map((id) => past.findLast(({ member }) => member === id)!.after);
       return `${past.at(-1)!.member}: ${states.map(({ log }) => lastIndexOf(log!)).join()}`;
@@ -106,55 +105,51 @@ slowTest.for([
   expect(logLengths).toContain("1: 3,4");
 });
 
-slowTest(
-  "followers that answer only in a tick commit writes before a recovery",
-  async (context) => {
-    const countCommits = async (...switches: string[]): Promise<number> => {
-      const { runs } = await collectRuns(textbookCommand("plain", ...switches), {
-        seed: getTestSeed(context),
-        steps: 20_000,
-        members: [3],
-        without: ["sweep"],
-      });
-      const duringFaults = runs.flatMap(({ run }) =>
-        run.observations.filter(({ step }) => step <= (run.recovery?.start ?? Infinity)),
-      );
-      return duringFaults.filter(
-        ({ before, after }) => after.isLeader && after.commit! > before.commit!,
-      ).length;
-    };
-    expect(await countCommits("answersInTick")).toBeGreaterThan((await countCommits()) / 2);
-  },
-);
+slowTest("followers that reply only in a tick commit writes before a recovery", async (context) => {
+  const countCommits = async (...switches: string[]): Promise<number> => {
+    const { runs } = await collectRuns(textbookCommand("plain", ...switches), {
+      seed: getTestSeed(context),
+      steps: 20_000,
+      members: [3],
+      without: ["sweep"],
+    });
+    const duringFaults = runs.flatMap(({ run }) =>
+      run.observations.filter(({ step }) => step <= (run.recovery?.start ?? Infinity)),
+    );
+    return duringFaults.filter(
+      ({ before, after }) => after.isLeader && after.commit! > before.commit!,
+    ).length;
+  };
+  expect(await countCommits("answersInTick")).toBeGreaterThan((await countCommits()) / 2);
+});
 
-slowTest("each scenario comes about, and each fault strikes", async (context) => {
+slowTest("each scenario is reached, and each fault is injected", async (context) => {
   const options = { seed: getTestSeed(context), steps: 30_000 };
   const { runs, sweep } = await collectRuns(textbookCommand("plain"), options);
   const reached = sweep!.scenarios.filter(({ cameAbout }) => cameAbout);
-  expect(reached.map(({ name }) => name)).toStrictEqual(injectionScenarios.map(({ name }) => name));
+  expect(reached.map(({ name }) => name)).toStrictEqual(
+    listBuiltInScenarios().map(({ name }) => name),
+  );
 
-  const struck = new Set(runs.flatMap(({ ingredients }) => ingredients.split(",")));
-  expect(injectedFaultNames.filter((name) => !struck.has(name))).toStrictEqual([]);
+  const injected = new Set(runs.flatMap(({ features }) => features.split(",")));
+  expect(injectedFaultNames.filter((name) => !injected.has(name))).toStrictEqual([]);
   expect(sumBy(sweep!.scenarios, ({ tried }) => tried)).toBeLessThan(runs.length);
 });
 
-slowTest(
-  "each race comes about with four voters, unless a stream rules it out",
-  async (context) => {
-    const options = { seed: getTestSeed(context), steps: 20_000, members: [4] };
-    const { sweep } = await collectRuns(textbookCommand("plain", "network=stream"), options);
-    const reached = sweep!.scenarios.filter(({ cameAbout }) => cameAbout).map(({ name }) => name);
-    expect(reached).toEqual(
-      expect.arrayContaining([
-        "two removals, applied late",
-        "two snapshots at once",
-        "repairing an unwritten log",
-        "rivals that ask for removals",
-      ]),
-    );
-    expect(sweep!.scenarios.map(({ name }) => name)).not.toContain("a needless snapshot");
-  },
-);
+slowTest("each race is reached with four voters, unless a stream rules it out", async (context) => {
+  const options = { seed: getTestSeed(context), steps: 20_000, members: [4] };
+  const { sweep } = await collectRuns(textbookCommand("plain", "network=stream"), options);
+  const reached = sweep!.scenarios.filter(({ cameAbout }) => cameAbout).map(({ name }) => name);
+  expect(reached).toEqual(
+    expect.arrayContaining([
+      "two-removals-applied-late",
+      "two-snapshots-at-once",
+      "repair-unwritten-log",
+      "leaders-remove-each-other",
+    ]),
+  );
+  expect(sweep!.scenarios.map(({ name }) => name)).not.toContain("redundant-snapshot");
+});
 
 slowTest("a scenario's candidate wins although leases outlast half a timeout", async (context) => {
   const command = textbookCommand("plain", "checkQuorum", "preVote", "closeTimeouts", "longLeases");
@@ -164,7 +159,7 @@ slowTest("a scenario's candidate wins although leases outlast half a timeout", a
     members: [3],
   });
   const reached = sweep!.scenarios.filter(({ cameAbout }) => cameAbout).map(({ name }) => name);
-  expect(reached).toEqual(expect.arrayContaining(["a new leader", "repairing a log"]));
+  expect(reached).toEqual(expect.arrayContaining(["new-leader", "repair-log"]));
 });
 
 slowTest("a scenario's elections begin with a timeout, or with a transfer", async (context) => {
@@ -175,7 +170,7 @@ slowTest("a scenario's elections begin with a timeout, or with a transfer", asyn
     without: onlyFaults("restart"),
   });
   const beginnings = runs
-    .filter(({ ingredients }) => ingredients.startsWith("repairing"))
+    .filter(({ features }) => features.startsWith("repair-"))
     .map(
       ({ run }) =>
         run.steps.find(({ op, member }) => op === "transfer" || (op === "timeout" && member === 2))
@@ -184,7 +179,7 @@ slowTest("a scenario's elections begin with a timeout, or with a transfer", asyn
   expect(new Set(beginnings)).toStrictEqual(new Set(["timeout", "transfer"]));
 });
 
-extendedTest("each risky situation comes about in the textbook Raft", async (context) => {
+extendedTest("each risky situation occurs in the textbook Raft", async (context) => {
   const options = `--steps 300000 --seed ${getTestSeed(context)}`;
   const { situations } = await searchWithAdapter(options, textbookCommand("sendsEarly"));
   expect(situations).toHaveLength(10);
@@ -192,16 +187,33 @@ extendedTest("each risky situation comes about in the textbook Raft", async (con
 });
 
 for (const bug of ["repliesEarly", "ignoresWriteError", "snapshotLacksVoters"]) {
-  extendedTest(`the sweep alone finds the bug ${bug}`, async (context) => {
+  extendedTest(`fault injection alone finds the bug ${bug}`, async (context) => {
     const options = `--first --without random --seed ${getTestSeed(context)}`;
     const { answer } = await searchWithAdapter(options, textbookCommand("plain", bug));
     expect(answer).toBe("fail");
   });
 }
 
+for (const [bug, feature] of [
+  ["trustsPageCache", "crash"],
+  ["commitInOwnFile", "tornRestart"],
+  ["transferBlocksWrites", "random/repeatedRequest"],
+] as const) {
+  extendedTest(`the bug ${bug} is found with ${feature}, and only with it`, async (context) => {
+    const search = (...without: SearchOptions["without"]) =>
+      searchCommand(textbookCommand("plain", bug), {
+        seed: getTestSeed(context),
+        steps: 100_000,
+        without: ["random", ...without],
+      });
+    expect((await search()).failures).not.toStrictEqual([]);
+    expect((await search(feature)).failures).toStrictEqual([]);
+  });
+}
+
 slowTest.for([
-  ["keepsOlderSnapshot", "two snapshots at once"],
-  ["changesBeforeCommit", "rivals that ask for removals"],
+  ["keepsOlderSnapshot", "two-snapshots-at-once"],
+  ["changesBeforeCommit", "leaders-remove-each-other"],
 ] as const)("the bug %s shows in the scenario %s", async ([bug, scenario], context) => {
   const failing = new Set<string | undefined>();
   await searchCommand(textbookCommand("plain", "checkQuorum", bug), {
@@ -214,7 +226,7 @@ slowTest.for([
 });
 
 slowTest(
-  "an ignored compact is no snapshot, and the screen names what that has left out",
+  "an ignored compact is no snapshot, and the summary names what was therefore not reached",
   async () => {
     const { code, out } = await testAdapter(
       "--steps 20000",
@@ -225,11 +237,11 @@ slowTest(
       /which tried [\d,]+ of the [\d,]+ cases found so far \(\d+%\)\. The cases apply \d+ kinds of fault/,
     );
     expect(unwrap(out)).toMatch(
-      /Not reached - The scenarios .*"catching up by snapshot".* A member installs a snapshot/,
+      /Not reached - The scenarios .*"catch-up-by-snapshot".* A member installs a snapshot/,
     );
-    const missed = injectionScenarios.filter(({ name }) => unwrap(out).includes(`"${name}"`));
+    const missed = listBuiltInScenarios().filter(({ name }) => unwrap(out).includes(`"${name}"`));
     expect(unwrap(out)).toContain(
-      `injection points in ${injectionScenarios.length - missed.length} scenarios`,
+      `injection points in ${listBuiltInScenarios().length - missed.length} scenarios`,
     );
     expect(unwrap(out)).toMatch(
       /Not checked - snapshots, which no response showed after \d+ requests/,
@@ -238,22 +250,22 @@ slowTest(
   },
 );
 
-slowTest("the screen says which sizes were swept, and why a scenario was not", async () => {
-  const screenOf = async (options: string, ...switches: string[]): Promise<string> =>
+slowTest("the summary says which sizes were tried, and why a scenario was not", async () => {
+  const outputOf = async (options: string, ...switches: string[]): Promise<string> =>
     unwrap((await testAdapter(options, textbookCommand("plain", ...switches))).out);
 
-  const alone = await screenOf("--steps 6000 --members 1");
+  const alone = await outputOf("--steps 6000 --members 1");
   expect(alone).toMatch(/in \d+ scenarios, with 1 voter\./);
   expect(alone).toMatch(/membership changes.* transfers, because --members allows only one member/);
   expect(alone).not.toMatch(/new leader is elected while|overwritten|installs a snapshot/);
-  expect(await screenOf("--steps 1500")).toMatch(
+  expect(await outputOf("--steps 1500")).toMatch(
     /The scenarios .* others \(the search ended first\)/,
   );
-  expect(await screenOf("--steps 1500 --without random")).toMatch(
+  expect(await outputOf("--steps 1500 --without random")).toMatch(
     /Not checked - snapshots.* learners.*, which the search did not request before it ended/,
   );
-  expect(await screenOf("--steps 20000", "ignoresCompact")).toMatch(
-    /with 1 to 5 voters.*"catching up by snapshot".* \(\d+ attempts\)/,
+  expect(await outputOf("--steps 20000", "ignoresCompact")).toMatch(
+    /with 1 to 5 voters.*"catch-up-by-snapshot".* \(\d+ attempts\)/,
   );
 });
 
@@ -264,7 +276,7 @@ slowTest("an adapter that ignores restarts is unknown", async () => {
   expect(code).toBe(3);
 });
 
-slowTest("what is left out is in no run", async (context) => {
+slowTest("a disabled feature is in no run", async (context) => {
   const { runs } = await collectRuns(textbookCommand(), {
     seed: getTestSeed(context),
     steps: 20_000,
@@ -277,6 +289,39 @@ slowTest("what is left out is in no run", async (context) => {
   );
   const messages = runs.flatMap(({ run }) => run.network.sent);
   expect(messages.filter(({ deliveries }) => deliveries > 1)).toHaveLength(0);
+});
+
+slowTest("--standby gives each cluster that many members to add", async (context) => {
+  const { runs, statistics } = await collectRuns(textbookCommand("plain"), {
+    seed: getTestSeed(context),
+    steps: 6000,
+    members: [2],
+    standby: 1,
+    without: [],
+  });
+  const sizes = runs.map(({ run: { setup } }) => `${setup.voters} of ${setup.members}`);
+  expect(new Set(sizes)).toStrictEqual(new Set(["2 of 3"]));
+  expect(statistics.actions.get("adding a voter")!.successes).toBeGreaterThan(0);
+});
+
+slowTest.for([
+  [{ members: [3] }, [/no run adds a new member.* add --standby 1\.$/]],
+  [{ members: [1] }, [/no run changes its membership/]],
+  [{ members: [5] }, [/there is no standby member\.$/]],
+  [{ members: [3], standby: 1 }, []],
+  [{ members: [3], without: ["add", "addLearner"] }, []],
+] as const)("with %j, the warnings before the first run are %s", async ([options, warnings]) => {
+  const events: string[] = [];
+  const progress = { note: noop, done: noop, print: (text: string) => events.push(text) };
+  await searchCommand(textbookCommand("plain"), {
+    ...options,
+    seed: 1,
+    steps: 10,
+    limits: new Limits({ progress }),
+    onRun: () => events.push("run"),
+  });
+  const expected = warnings.map((pattern): unknown => expect.stringMatching(pattern));
+  expect(events).toStrictEqual([...expected, "run"]);
 });
 
 test("the benchmark has a bug for each fault", () => {

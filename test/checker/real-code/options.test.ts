@@ -79,6 +79,10 @@ slowTest("--seed random prints a seed that repeats the search", async () => {
 test.for([
   ["--known no-such-folder", "no-such-folder: cannot be read"],
   ["--members 6", "--members 6: expected numbers from 1 to 5."],
+  ["--standby 1", "--standby needs --members."],
+  ["--members 3,5 --standby 1", "--members 5 with --standby 1: expected at most 5 members"],
+  ["--members 3 --scenario a.txt", "cannot be combined with --scenario"],
+  ["--scenario no-such-file", "no-such-file: cannot be read"],
   ["--skip Recovers", '--skip: unknown property "Recovers"'],
   ["--skip ElectionRounds", "only --max-rounds checks that"],
   ["--without restarts", '--without: unknown name "restarts"'],

@@ -24,18 +24,25 @@ export function describeLivenessChecks(report: TestReport): string[] {
   ]);
 }
 
-/** Says whether a member that returns from a partition disrupts the leader, which PreVote should prevent. */
+const rejoinSubjects = {
+  partition: "A follower that returned from a partition",
+  followerReboot: "A rebooted follower",
+  leaderReboot: "A rebooted former leader",
+};
+
+/** Says whether a member that returns from an outage disrupts the leader, which PreVote should prevent. */
 export function describeRejoins(report: TestReport): string[] {
-  const { incidents } = report;
-  if (incidents.runs === 0) return [];
-  const subject = "A follower that returned from a partition";
-  const attempts = formatAmount(incidents.runs, "attempt");
-  if (incidents.deposed === 0)
-    return [`${subject} never forced the leader to step down, in ${attempts}.`];
-  return [
-    `${subject} forced the leader to step down in ${formatWithThousandsSeparators(incidents.deposed)} of ${attempts}. ` +
-      `Electing a leader again never took more than ${formatWorstCase(report, incidents)}.`,
-  ];
+  return Object.entries(rejoinSubjects).flatMap(([kind, subject]) => {
+    const counts = report.incidentsByKind?.find((each) => each.kind === kind);
+    if (counts === undefined) return [];
+    const attempts = formatAmount(counts.runs, "attempt");
+    if (counts.deposed === 0)
+      return `${subject} never forced the leader to step down, in ${attempts}.`;
+    return (
+      `${subject} forced the leader to step down in ${formatWithThousandsSeparators(counts.deposed)} of ${attempts}. ` +
+      `Electing a leader again never took more than ${formatWorstCase(report, counts)}.`
+    );
+  });
 }
 
 function formatWorstCase(

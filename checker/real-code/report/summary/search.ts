@@ -14,10 +14,6 @@ import { formatAmount, formatClusterSizes } from "./quantities.ts";
 export function listSearchWarnings({ sweep, answer, earlyEnd }: TestReport): string[] {
   // After any other verdict, the headline already says why the search is short.
   if (sweep === undefined || answer !== "pass") return [];
-  if (sweep.scenarios.length === 0)
-    return [
-      "No scenario fits the requested cluster sizes, so systematic fault injection did not run.",
-    ];
   if (sweep.scenarios.some(({ tried }) => tried > 0)) return [];
 
   const hasNoCases = sweep.scenarios.every(({ runs, points }) => runs! > 1 && points === 0);
