@@ -1,4 +1,9 @@
-/** Reads the flags that `test` shares with the replay of its runs. */
+/**
+ * Turns the flags that `test` and `replay` share into the options for running an adapter.
+ *
+ * For example, `--max-seconds 60` and Ctrl-C both become part of one `Limits` object, which every search,
+ * replay and adapter process checks.
+ */
 
 import type { AdapterOptions } from "#checker/real-code/protocol/pool.ts";
 import { propertyNames, type PropertyName } from "#checker/real-code/run/properties.ts";
@@ -31,7 +36,12 @@ export function readAdapterFlags(
   };
 }
 
-/** @throws UsageError if a name is unknown. */
+/**
+ * Checks the values of a flag such as `--skip`, so that a typo is not silently ignored.
+ *
+ * @param noun - What the error calls a value, such as "property".
+ * @throws UsageError if a name is unknown.
+ */
 export function parseNames<Name extends string>(
   flag: string,
   noun: string,

@@ -10,7 +10,9 @@ import { clamp, groupBy, isEqual, omitBy, pick, sortBy } from "es-toolkit";
 
 import type { MemberState } from "#checker/real-code/run/member-state.ts";
 import type { RunMessage } from "#checker/real-code/run/network.ts";
-import type { Observation, RecoveryRecord, Run } from "#checker/real-code/run/run.ts";
+import type { RecoveryRecord } from "#checker/real-code/run/liveness-record.ts";
+import type { Observation } from "#checker/real-code/run/observation.ts";
+import type { Run } from "#checker/real-code/run/run.ts";
 import type { Step } from "#checker/real-code/run/schedule.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
 import type { Outcome, RunRecord, SavedRecovery, SavedState, SavedStep } from "./saved-run.ts";

@@ -10,7 +10,8 @@
 
 import { isSubset, range } from "es-toolkit";
 
-import type { Observation, Run } from "#checker/real-code/run/run.ts";
+import type { Observation } from "#checker/real-code/run/observation.ts";
+import type { Run } from "#checker/real-code/run/run.ts";
 
 /**
  * Tests whether `candidate` breaks a rule that `original` keeps. A rule that the original breaks does not

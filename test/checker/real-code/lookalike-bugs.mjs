@@ -4,6 +4,7 @@
 //   tags, broadTags                        tag staleAfterRestart and panicsWhenEmpty where they act, or everywhere
 //   killedInCompact, killedInRead          the process dies without any output, as in a segmentation fault
 //   panicsWhenEmpty, panicsWhenLong        two assertions with the same message in one function
+//   neverStarts                            every member panics when it starts
 //   starts=FILE                            append a line to FILE whenever the process starts
 //   waitsFor=FOLDER                        hold the first panic until two processes are that far
 
@@ -44,6 +45,7 @@ function respond({ op, arg }) {
     return {};
   }
 
+  if (switches.neverStarts) throw new Error("no such file");
   if (op === "propose") applied.push(arg);
   if (op === "compact") compact();
   const reads = op === "read" ? [[arg, read()]] : [];

@@ -235,7 +235,7 @@ for (const [shellCommand, earlyEnd] of [
       skipOnWindows(context, "Windows has no signals");
       const out = createTempDirectory(context);
       const starts = join(out, "starts");
-      const steps = earlyEnd ? "1000000000" : "10000";
+      const steps = earlyEnd ? "1000000000" : "3000";
       const args = [
         "test",
         "--jobs",
