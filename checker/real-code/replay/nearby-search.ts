@@ -3,7 +3,11 @@
  *
  * For example, a library forgot its vote on a restart. The fix stores the vote, but not after a snapshot.
  * The saved run passes now, but the same run with one compaction added still elects two leaders.
- * variations.ts makes such runs, and verdict/real-code.ts decides what the result means.
+ * variations.ts makes such runs.
+ *
+ * Variations keep the saved run's cluster, which shrinking has made as small as possible. What remains of a
+ * bug may need a larger one, or a membership change. So if they find nothing, we also search for the same
+ * property from scratch. verdict/real-code.ts decides what the results mean.
  */
 
 import { noop } from "es-toolkit";
@@ -26,7 +30,7 @@ import type { Run } from "#checker/real-code/run/run.ts";
 import { isRestartOp } from "#checker/real-code/run/schedule.ts";
 import { removableNames, type RemovableName } from "#checker/real-code/random/features.ts";
 import type { KnownFailure } from "#checker/real-code/search/failure-list.ts";
-import { searchAdapter, type SearchOptions } from "#checker/real-code/search/search.ts";
+import { searchAdapter, type SearchOptions, type TestOutcome } from "#checker/real-code/search/search.ts";
 import {
   isConfirmed,
   judgeNonReproduction,
@@ -38,7 +42,7 @@ export interface NearbyOptions extends AdapterOptions {
   readonly skip: readonly PropertyName[];
   /** Open bugs, which the search must not mistake for a remainder of the saved one. */
   readonly known?: readonly KnownFailure[];
-  /** The length of the search near each run, in place of the default. */
+  /** The length of each of the two searches, in place of the default. */
   readonly nearbySteps?: number | undefined;
   /** Set by `--record`: the user accepts that the steps take a different course today. */
   readonly acceptsDivergence?: boolean;
@@ -47,7 +51,9 @@ export interface NearbyOptions extends AdapterOptions {
 export interface NearbyResult {
   readonly outcome: ReplayOutcome;
   readonly failure: Failure | null;
+  /** How many steps the variations took, and how many the search from scratch did. */
   readonly steps: number;
+  readonly freshSteps: number;
   /** The faults and requests that the adapter supports, but that the search did not use. */
   readonly disabledFeatures: readonly RemovableName[];
   /** The first step at which a member no longer acts as it did in the saved run. */
@@ -96,12 +102,16 @@ export async function searchNearby(
   const result = await searchAdapter(search);
   const uncheckedReason = explainMissingProperty(saved.property, result, search);
 
+  const isOver = result.failures.length > 0 || result.earlyEnd !== null;
+  const fresh = isOver ? null : await searchFromScratch(search, saved);
+  const { failures } = fresh ?? result;
+
   const evidence = {
     replays: saved.replays,
     isExempt: replays.some(({ recovery }) => recovery?.isExcused),
     isAbandoned: replays.some(({ recovery }) => recovery?.isAbandoned),
-    nearbyFailures: result.failures,
-    isIncomplete: result.earlyEnd !== null || result.hasCutRecovery,
+    nearbyFailures: failures,
+    isIncomplete: isIncomplete(result) || (fresh !== null && isIncomplete(fresh)),
     isChecked: uncheckedReason === null,
     divergence:
       divergence === null || followsBaseline(saved, records)
@@ -109,11 +119,12 @@ export async function searchNearby(
         : classifyDivergence(divergence, saved, variations),
   };
   const outcome = judgeNonReproduction(evidence);
-  const failure = result.failures.find(isConfirmed) ?? result.failures[0] ?? null;
+  const failure = failures.find(isConfirmed) ?? failures[0] ?? null;
   const found = {
     outcome,
     failure,
     steps: result.steps,
+    freshSteps: fresh?.steps ?? 0,
     disabledFeatures,
     divergence,
     uncheckedReason,
@@ -124,6 +135,14 @@ export async function searchNearby(
   const accepted = judgeNonReproduction({ ...evidence, divergence: null });
   return { ...found, outcome: accepted, newBaseline: { start, steps } };
 }
+
+/** Each file uses its own seed, so that a folder of runs does not repeat one search. */
+function searchFromScratch({ origin, onRun, members, ...search }: SearchOptions, saved: SavedRun) {
+  return searchAdapter({ ...search, seed: saved.setup.seed });
+}
+
+const isIncomplete = ({ earlyEnd, hasCutRecovery }: TestOutcome): boolean =>
+  earlyEnd !== null || hasCutRecovery;
 
 function chooseSteps(saved: SavedRun, records: readonly RunRecord[]): number {
   const isUnchanged = records.some(

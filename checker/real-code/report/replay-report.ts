@@ -3,7 +3,7 @@
  *
  * Each result gives its evidence in a sentence, since a pass rests on a random search. For example:
  *
- *     ElectionSafety did not reproduce in 10 replays, nor in 40,000 steps of variations with 3 voters.
+ *     ElectionSafety did not reproduce in 10 replays, nor in 40,000 steps of variations with 3 voters, …
  */
 
 import { compact, upperFirst } from "es-toolkit";
@@ -63,7 +63,7 @@ function summarizeReplay(
     ...result,
     reason: describeOutcome(file, context.known),
     replays: file.runs.length,
-    nearbySteps: file.nearby?.steps ?? 0,
+    nearbySteps: file.nearby ? file.nearby.steps + file.nearby.freshSteps : 0,
     differences: listDifferences(file, hello),
     ...context.written.get(file.path),
   };
@@ -92,8 +92,12 @@ function describeOutcome(file: ReplayedFile, known: readonly KnownFailure[]): st
       return describeFailure(toSavedRun(failure!));
     case "failedNearby":
     case "suspectedNearby": {
+      const origin =
+        nearby!.freshSteps > 0
+          ? "The saved steps no longer fail, but a new search found this run, which may show another bug."
+          : "This is a variation of the saved run, whose own steps no longer fail.";
       const resembles = listResembledFiles(failure!, known);
-      return `${describeFailure({ ...toSavedRun(failure!), resembles })} This is a variation of the saved run, whose own steps no longer fail.`;
+      return `${describeFailure({ ...toSavedRun(failure!), resembles })} ${origin}`;
     }
     case "fixed":
       return `${notReproduced}, nor in ${describeNearbySearch(saved, nearby!)}.`;
@@ -116,15 +120,11 @@ function describeOutcome(file: ReplayedFile, known: readonly KnownFailure[]): st
   }
 }
 
-/** For example: "40,000 steps of variations with 3 voters and without compact". */
-function describeNearbySearch(
-  { setup }: SavedRun,
-  { steps, disabledFeatures }: NearbyResult,
-): string {
-  const search = `${formatWithThousandsSeparators(steps)} steps of variations with ${formatCountWithNoun(setup.voters, "voter")}`;
-  return disabledFeatures.length === 0
-    ? search
-    : `${search} and without ${disabledFeatures.join(", ")}`;
+/** For example: "40,000 steps of variations with 3 voters, nor in 40,000 steps of new runs (without compact)". */
+function describeNearbySearch({ setup }: SavedRun, { steps, freshSteps, disabledFeatures }: NearbyResult): string {
+  const variations = `${formatWithThousandsSeparators(steps)} steps of variations with ${formatCountWithNoun(setup.voters, "voter")}`;
+  const searches = `${variations}, nor in ${formatWithThousandsSeparators(freshSteps)} steps of new runs`;
+  return disabledFeatures.length === 0 ? searches : `${searches} (without ${disabledFeatures.join(", ")})`;
 }
 
 /** Lists what has changed since the run was saved. Any of it can be the reason why the run passes. */

@@ -39,9 +39,9 @@ function editRun(context: TestContext, path: string, changes: Partial<SavedRun>)
 }
 
 slowTest("a replay on a fixed library passes, and says what differs", async () => {
-  const { code, out } = await replay([twoLeaders], toyCommand());
+  const { code, out } = await replay([twoLeaders, "--steps", "5000"], toyCommand());
   expect(out).toMatch(
-    /^PASS ElectionSafety did not reproduce in 10 replays, nor in .* In step 6 of 7 \(event \d of the saved run\), member 1 sends nothing instead of Granted to 3\./,
+    /^PASS ElectionSafety did not reproduce in 10 replays, nor in .* variations .* 5,000 steps of new runs.* In step 6 of 7 \(event \d of the saved run\), member 1 sends nothing instead of Granted to 3\./,
   );
   expect(code).toBe(0);
 });
@@ -59,7 +59,7 @@ for (const [flag, cause] of [
   ['patch=tick {"sent":[]}', "in step 1 of 7, member 2 sends nothing instead of Vote"],
 ]) {
   slowTest(`a replay that ${flag} makes diverge is unknown`, async () => {
-    const { code, out } = await replay([twoLeaders], toyCommand(flag!));
+    const { code, out } = await replay([twoLeaders, "--steps", "5000"], toyCommand(flag!));
     expect(out).toContain(`UNKNOWN The saved run no longer applies: ${cause}`);
     expect(code).toBe(3);
   });
@@ -74,7 +74,7 @@ slowTest(
   "a replay is unknown if the adapter no longer reports what its property needs",
   async () => {
     const command = toyCommand("reads", 'patch=read {"reads":[]}');
-    const { code, out } = await replay([join(archive, "LinearizableReads.json")], command);
+    const { code, out } = await replay([join(archive, "LinearizableReads.json"), "--steps", "5000"], command);
     expect(out).toContain('LinearizableReads was not checked, because no response has "reads"');
     expect(code).toBe(3);
   },
