@@ -30,7 +30,11 @@ import type { Run } from "#checker/real-code/run/run.ts";
 import { isRestartOp } from "#checker/real-code/run/schedule.ts";
 import { removableNames, type RemovableName } from "#checker/real-code/random/features.ts";
 import type { KnownFailure } from "#checker/real-code/search/failure-list.ts";
-import { searchAdapter, type SearchOptions, type TestOutcome } from "#checker/real-code/search/search.ts";
+import {
+  searchAdapter,
+  type SearchOptions,
+  type TestOutcome,
+} from "#checker/real-code/search/search.ts";
 import {
   isConfirmed,
   judgeNonReproduction,

@@ -121,10 +121,15 @@ function describeOutcome(file: ReplayedFile, known: readonly KnownFailure[]): st
 }
 
 /** For example: "40,000 steps of variations with 3 voters, nor in 40,000 steps of new runs (without compact)". */
-function describeNearbySearch({ setup }: SavedRun, { steps, freshSteps, disabledFeatures }: NearbyResult): string {
+function describeNearbySearch(
+  { setup }: SavedRun,
+  { steps, freshSteps, disabledFeatures }: NearbyResult,
+): string {
   const variations = `${formatWithThousandsSeparators(steps)} steps of variations with ${formatCountWithNoun(setup.voters, "voter")}`;
   const searches = `${variations}, nor in ${formatWithThousandsSeparators(freshSteps)} steps of new runs`;
-  return disabledFeatures.length === 0 ? searches : `${searches} (without ${disabledFeatures.join(", ")})`;
+  return disabledFeatures.length === 0
+    ? searches
+    : `${searches} (without ${disabledFeatures.join(", ")})`;
 }
 
 /** Lists what has changed since the run was saved. Any of it can be the reason why the run passes. */

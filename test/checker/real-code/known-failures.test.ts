@@ -168,13 +168,24 @@ for (const replays of [
   );
 }
 
-slowTest("a search stops early if the adapter never starts, and --known does not make it pass", async (context) => {
-  const command = lookalikeCommand("neverStarts");
-  const found = await searchWithAdapter("--steps 20000 --out", command, createTempDirectory(context));
-  expect(found).toMatchObject({ code: 1, earlyEnd: "deaths", runs: 20 });
-  const again = await searchWithAdapter("--steps 20000 --known", command, found.failures[0]!.file!);
-  expect(again).toMatchObject({ code: 3, earlyEnd: "deaths" });
-});
+slowTest(
+  "a search stops early if the adapter never starts, and --known does not make it pass",
+  async (context) => {
+    const command = lookalikeCommand("neverStarts");
+    const found = await searchWithAdapter(
+      "--steps 20000 --out",
+      command,
+      createTempDirectory(context),
+    );
+    expect(found).toMatchObject({ code: 1, earlyEnd: "deaths", runs: 20 });
+    const again = await searchWithAdapter(
+      "--steps 20000 --known",
+      command,
+      found.failures[0]!.file!,
+    );
+    expect(again).toMatchObject({ code: 3, earlyEnd: "deaths" });
+  },
+);
 
 slowTest("200 known runs are replayed in one process", async (context) => {
   const run = await saveFirstFailure(context, lookalikeCommand("staleAfterRestart"));

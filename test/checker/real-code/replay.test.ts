@@ -74,7 +74,10 @@ slowTest(
   "a replay is unknown if the adapter no longer reports what its property needs",
   async () => {
     const command = toyCommand("reads", 'patch=read {"reads":[]}');
-    const { code, out } = await replay([join(archive, "LinearizableReads.json"), "--steps", "5000"], command);
+    const { code, out } = await replay(
+      [join(archive, "LinearizableReads.json"), "--steps", "5000"],
+      command,
+    );
     expect(out).toContain('LinearizableReads was not checked, because no response has "reads"');
     expect(code).toBe(3);
   },

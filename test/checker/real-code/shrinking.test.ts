@@ -25,7 +25,16 @@ const adapterSource = `
 
 const hello: Hello = { electionTicks: 4, network: "once", ops: ["add", "remove"] };
 const command = [process.execPath, "--input-type=module", "-e", adapterSource];
-const options = { command, hello, maxCallMs: 60_000, limits: new Limits(), skip: [], livenessTimeouts: 1, lanes: 1, jobs: 1 };
+const options = {
+  command,
+  hello,
+  maxCallMs: 60_000,
+  limits: new Limits(),
+  skip: [],
+  livenessTimeouts: 1,
+  lanes: 1,
+  jobs: 1,
+};
 
 /** Parses steps such as "add 2, remove 1". They are sent to n1, in a cluster of two members. */
 function parseSchedule(voters: number, text: string): Schedule {
@@ -55,5 +64,9 @@ test("a request that the search never makes is rejected, unless the original run
   const runs = await Replayer.use(options, (replayer) => replayer.replay(schedules));
   const [legal, ...illegal] = runs as [Run, ...Run[]];
   for (const run of illegal)
-    expect([breaksNewRule(run, legal), breaksNewRule(legal, run), breaksNewRule(run, run)]).toStrictEqual([true, false, false]);
+    expect([
+      breaksNewRule(run, legal),
+      breaksNewRule(legal, run),
+      breaksNewRule(run, run),
+    ]).toStrictEqual([true, false, false]);
 });
