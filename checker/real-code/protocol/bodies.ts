@@ -1,7 +1,8 @@
 /**
- * Cuts the bodies of messages out of an answer, so that each is delivered exactly as the adapter wrote it.
- * Parsing and printing would not do: that turns 9007199254740993 into 9007199254740992 and 1.0 into 1, and
- * reorders the keys of {"2":…,"1":…}.
+ * Extracts the text of each message body from a response, so that we can deliver it exactly as it was written.
+ *
+ * Parsing a body and printing it again could corrupt it. For example, that turns 9007199254740993 into
+ * 9007199254740992 and 1.0 into 1, and reorders the keys of {"2":…,"1":…}.
  */
 
 import type { ReportedMessage } from "./schema.ts";
@@ -9,25 +10,26 @@ import type { ReportedMessage } from "./schema.ts";
 const [quote, backslash, comma, colon, openBracket, closeBracket, openBrace, closeBrace] =
   Buffer.from('"\\,:[]{}');
 
-/** The depth of a field of the answer, and that of a field of a message: `{"sent":[{"body":`. */
-const [answerDepth, messageDepth] = [1, 3];
+/** The nesting depths of "sent" and "body" in `{"sent":[{"body":`. */
+const [responseDepth, messageDepth] = [1, 3];
 
-/** Is part of each way to write a safe integer in JSON, apart from the way in which it is printed. */
-const oddNumber = /\d[.eE]|-0/;
+/** Matches any spelling of an integer that differs from how JavaScript prints it, such as 1.0, 1E2 or -0. */
+const unusualInteger = /\d[.eE]|-0/;
 
 /**
  * Returns the text of each `sent[].body`.
  *
- * @param line - Valid JSON that matches the schema of an answer.
- * @param sent - Its messages, as parsed.
+ * @param line - Valid JSON that matches the schema of a response.
+ * @param sent - The parsed messages of that line.
  */
 export function extractBodies(line: string, sent: readonly ReportedMessage[]): string[] {
-  // Each kit writes a message's position as its body, and reading all of the line again would take long.
-  const arePositions =
-    sent.every(({ body }) => Number.isSafeInteger(body)) && !oddNumber.test(line);
-  return arePositions ? sent.map(({ body }) => `${body as number}`) : scanBodies(line);
+  // The kits use plain integers as bodies. Those print as they were written, so we can skip the slow scan.
+  const arePlainIntegers =
+    sent.every(({ body }) => Number.isSafeInteger(body)) && !unusualInteger.test(line);
+  return arePlainIntegers ? sent.map(({ body }) => `${body as number}`) : scanBodies(line);
 }
 
+/** Scans the line once. It is known to be valid JSON, so tracking strings and the nesting depth is enough. */
 function scanBodies(line: string): string[] {
   let bodies: string[] = [];
   let depth = 0;
@@ -44,9 +46,9 @@ function scanBodies(line: string): string[] {
     } else if (code === openBrace || code === openBracket) {
       depth += 1;
       if (isInSent && depth === messageDepth) messages += 1;
-    } else if (code === colon && depth === answerDepth) {
+    } else if (code === colon && depth === responseDepth) {
       isInSent = isKey("sent", line, stringStart, stringEnd);
-      // Of two equal keys, JSON.parse takes the last.
+      // If a key occurs twice, JSON.parse keeps the last, so we must too.
       if (isInSent) [bodies, messages] = [[], 0];
     } else if (code === colon && depth === messageDepth && isInSent) {
       if (isKey("body", line, stringStart, stringEnd)) bodyStart = i + 1;
@@ -67,12 +69,12 @@ function findClosingQuote(line: string, start: number): number {
   return i;
 }
 
-/** Tests whether the string between two quotes is a key, which may be spelled with escapes. */
+/** Tests whether the JSON string between the quotes at `start` and `end` equals `key`. It may contain escapes. */
 function isKey(key: string, line: string, start: number, end: number): boolean {
   if (end - start - 1 === key.length) return line.startsWith(key, start + 1);
   const text = line.slice(start, end + 1);
   return text.includes("\\") && JSON.parse(text) === key;
 }
 
-/** V8's slice of a string keeps all of that in memory, and the search remembers bodies for hours. */
+/** Forces a copy. In V8, a slice keeps its whole parent string alive, and a search may keep a body for hours. */
 const copyText = (slice: string): string => ` ${slice}`.trim();

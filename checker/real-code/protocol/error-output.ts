@@ -1,6 +1,7 @@
 /**
- * Finds the cause in the text of a panic, or in what a process wrote to standard error before it died. Runtimes
- * differ in where they say it. Go, Java and Rust begin with the cause, whereas Python ends with it:
+ * Finds the cause of a panic or a crash in its text, so that the report can name it in one line.
+ *
+ * Runtimes differ in where they put the cause. Go, Java and Rust begin with it, whereas Python ends with it:
  *
  *     panic: log not found                  Traceback (most recent call last):
  *     goroutine 1 [running]:                  File "adapter.py", line 9, in <module>
@@ -13,17 +14,17 @@ import { escapeUntrustedText, toPlainLine } from "#traces/util/escape.ts";
 import { locatePanic, locateFrameNames } from "./stacks.ts";
 
 export interface CrashReport {
-  /** The line that names the cause. It is null if nothing was written. */
+  /** The line that names the cause, or null if the text is empty. */
   readonly cause: string | null;
-  /** The function and file that have thrown it, if a stack shows them. */
+  /** The function that threw and its file, if the text has a stack. */
   readonly place?: string | undefined;
   /** The innermost frames with their line numbers, or none if there is no useful stack. */
   readonly stack: readonly string[];
-  /** The text, with its indentation, and safe to print. */
+  /** The lines of the text, with their indentation. Control characters are escaped, so they are safe to print. */
   readonly lines: readonly string[];
 }
 
-/** How the runtimes of Go, Java, Rust, Python, JavaScript, C and C++ report an error that nothing caught. */
+/** Matches the line with which Go, Java, Rust, Python, JavaScript, C or C++ reports an uncaught error. */
 const causePattern = new RegExp(
   [
     "^(panic|fatal error|FATAL ERROR): ",
@@ -36,19 +37,23 @@ const causePattern = new RegExp(
   ].join("|"),
 );
 
-/** Before this, V8 names whichever phase of its collector has given up. */
+/** When V8 runs out of memory, it names the phase of its garbage collector. That varies, so we remove it. */
 const collectorPhase = /(?<=^FATAL ERROR: ).*Allocation failed - /;
 
-/** A stack or a heap runs out in whichever function comes last, and Go's fatal errors list any goroutine first. */
-const placelessCause = /stack ?overflow|call stack size|RecursionError|MemoryError|^fatal error: /i;
+/**
+ * Matches the causes whose stack does not identify the bug. A stack or a heap can run out in any function, and
+ * Go's fatal errors may list any goroutine first.
+ */
+const causeWithoutLocation =
+  /stack ?overflow|call stack size|RecursionError|MemoryError|^fatal error: /i;
 
-/** A saved run has room for this much in one line. A longer one is continued in the next. */
+/** Splits a line into parts that are short enough for the schema of a saved run. */
 const linePart = /.{1,5000}/gu;
 
-/** Python's frames come before the cause. What is further back is the library's ordinary log. */
+/** Python's frames precede the cause, so we keep some earlier lines. Anything older is the library's ordinary log. */
 const maxLinesBeforeCause = 100;
 
-/** Reads the end of a process's standard error. If no line looks like a cause, the last one is taken for it. */
+/** Parses the standard error of a process that crashed. If no line looks like a cause, we use the last line. */
 export function parseErrorOutput(output: string): CrashReport {
   const lines = splitLines(output);
   if (lines.length === 0) return { cause: null, stack: [], lines };
@@ -61,7 +66,7 @@ export function parseErrorOutput(output: string): CrashReport {
   };
 }
 
-/** Reads the field `panic` of an answer. */
+/** Parses an error that a response reports, such as its `panic`. The cause is the first line, except in Python. */
 export function readPanic(text: string): CrashReport {
   const lines = splitLines(text);
   if (lines.length === 0) return { cause: null, stack: [], lines };
@@ -72,7 +77,7 @@ export function readPanic(text: string): CrashReport {
   return { ...readCause(lines, Math.max(0, position)), lines };
 }
 
-/** Returns up to `count` lines, from the last one on that is part of `cause`. */
+/** Returns up to `count` lines, starting at the cause. If too few lines follow it, the excerpt starts earlier. */
 export function excerptLines(lines: readonly string[], cause: string, count: number): string[] {
   const position = lines.findLastIndex((line) => cause.endsWith(toPlainLine(line)));
   const start = Math.max(0, Math.min(position, lines.length - count));
@@ -91,6 +96,6 @@ function readCause(lines: readonly string[], position: number): Omit<CrashReport
   // Rust puts the message on the next line.
   const isContinued = line.endsWith(":") && locateFrameNames(next).length === 0;
   const cause = toPlainLine(isContinued ? `${line} ${next}` : line);
-  if (placelessCause.test(cause)) return { cause, place: undefined, stack: [] };
+  if (causeWithoutLocation.test(cause)) return { cause, place: undefined, stack: [] };
   return { cause, ...locatePanic(lines, position) };
 }

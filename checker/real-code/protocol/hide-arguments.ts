@@ -1,12 +1,12 @@
 /**
- * Keeps the arguments of an adapter's command out of its error texts, which are saved and sent to others.
- * With `env DB_PASSWORD=sesame node adapter.mjs`:
+ * Removes an adapter's command-line arguments from its error texts. Those texts end up in saved runs, which
+ * people share, and an argument may be a secret. With `env DB_PASSWORD=sesame node adapter.mjs`:
  *
  *     Error: login with "sesame" refused      becomes      Error: login with "***" refused
  *
- * Nothing shows which argument is a secret, so all are hidden, and so are their parts. Only the names of code
- * stay, since those are no data: the type of an error, and the functions and files of its stack. Otherwise
- * `java Adapter` would give `at ***.call(***.java:62)`.
+ * We cannot tell which argument is a secret, so we hide them all, and their parts too. The exception is names
+ * from the code: the type of an error, and the functions and files in its stack. Otherwise, the command
+ * `java Adapter` would give frames such as `at ***.call(***.java:62)`.
  */
 
 import { delimiter, join } from "node:path";
@@ -18,15 +18,15 @@ import { locateFrameNames } from "./stacks.ts";
 
 export const hiddenArgument = "***";
 
-/** What separates the parts of an assignment, a URL, a list, or the script of `sh -c`. */
+/** Matches the separators within an assignment, a URL, a list, or the script of `sh -c`. */
 const separators = /[\s=:@,;&?"']+|\/\//;
 
-/** A shorter text, such as "3" or "on", occurs in any error by chance. */
+/** We do not hide shorter texts, such as "3" or "on", because they occur in most errors by chance. */
 const minLength = 4;
 /** A shorter text is hidden only as a whole word, so that the argument "last" leaves "lastIndex" alone. */
 const minLengthWithinWord = 8;
 
-/** The words with which runtimes begin the line of an error, by which its cause is found. */
+/** Matches the words with which runtimes begin an error. They must stay, because error-output.ts looks for them. */
 const errorHeading =
   /^(?:panic:|fatal error:|Traceback |(?:Caused by: )?[\w.$]*(?:Error|Exception)(?=:|$))/gm;
 
@@ -45,7 +45,7 @@ export function hideArguments(text: string, command: readonly string[]): string 
   });
 }
 
-/** Every run has a note to hide them in, and making a pattern searches the PATH. */
+/** Caches the pattern of each command. Creating one searches the PATH, which is too slow to do for every run's note. */
 const patterns = new WeakMap<readonly string[], RegExp | null>();
 
 function createPattern([, ...args]: readonly string[]): RegExp | null {
@@ -67,7 +67,7 @@ function createPattern([, ...args]: readonly string[]): RegExp | null {
   return new RegExp(alternatives.join("|"), "g");
 }
 
-/** A stack trace names the script and its interpreter however they were started, and is useless without them. */
+/** Tests whether an argument is a file or a program. We keep those, because a stack trace is useless without their names. */
 function namesFile(arg: string): boolean {
   const programs = (process.env["PATH"] ?? "").split(delimiter).map((folder) => join(folder, arg));
   return [arg, ...programs].some((path) => tryStat(path)?.isFile());

@@ -1,4 +1,9 @@
-/** Starts a command so that neither its process nor any child of that outlives quorate, however quorate ends. */
+/**
+ * Starts a command so that neither it nor its children can outlive quorate.
+ *
+ * An adapter often runs as a child of its command, for example under `go run` or `sh -c`. Killing only the
+ * command would leave a hung adapter spinning forever. So we put them in a process group, and kill the group.
+ */
 
 import { spawn, spawnSync, type ChildProcessWithoutNullStreams } from "node:child_process";
 
@@ -9,22 +14,21 @@ import { UsageError } from "#traces/util/usage-error.ts";
 
 export interface ProcessGroup {
   readonly child: ChildProcessWithoutNullStreams;
-  /** Ends the process and its children at once. */
+  /** Kills the process and its children at once. */
   readonly kill: () => void;
 }
 
 const isWindows = process.platform === "win32";
 
 /**
- * Node.js throws some of the reasons why a command cannot start, and reports others later, which go to `onError`.
- *
- * @throws UsageError
+ * @param onError - Is called if the command cannot start, and Node.js reports that asynchronously.
+ * @throws UsageError if the command cannot start, and Node.js reports that at once.
  */
 export function spawnGroup(
   [program, ...args]: readonly string[],
   onError: (error: UsageError) => void,
 ): ProcessGroup {
-  // In a process group of its own, it can be ended with its children, and a Ctrl-C reaches only us.
+  // A separate process group also keeps Ctrl-C from reaching the adapter, which would look like a crash.
   const [error, child] = attempt(() => spawn(program!, args, { detached: !isWindows }));
   if (child === null) throw describeSpawnError(program!, error as NodeJS.ErrnoException);
   child.on("error", (cause) => onError(describeSpawnError(program!, cause)));
@@ -34,15 +38,17 @@ export function spawnGroup(
   return { child, kill: once(isWindows ? () => killTree(child) : guardGroup(pid)) };
 }
 
-/** If quorate dies, Windows itself ends the processes that Node.js has started. */
+/** Windows needs no guard: if quorate is killed, Windows itself ends the processes that Node.js started. */
 function killTree(child: ChildProcessWithoutNullStreams): void {
   spawnSync("taskkill", ["/pid", String(child.pid), "/t", "/f"]);
   child.kill();
 }
 
 /**
- * Starts a shell that kills the group once its own input ends, which it does when quorate dies. No handler of
- * signals could do that after SIGKILL. Returns a function that kills the group now.
+ * Makes sure that a process group is killed even if quorate receives SIGKILL, which no signal handler can catch.
+ * A small shell waits for its input to close, which happens when quorate exits, and then kills the group.
+ *
+ * @returns A function that kills the group now.
  */
 function guardGroup(pid: number): () => void {
   const guard = spawn("/bin/sh", ["-c", `read line; kill -s KILL -- -${pid}`], {
@@ -61,7 +67,7 @@ function guardGroup(pid: number): () => void {
 function describeSpawnError(program: string, error: NodeJS.ErrnoException): UsageError {
   const reasons: Record<string, string> = {
     ENOENT: "no such program. For a file in this folder, begin its name with ./",
-    ENOTDIR: "a part of its path is no folder",
+    ENOTDIR: "a part of its path is not a folder",
     EACCES: "it is not executable. For a script, name its interpreter first, as in: node FILE",
   };
   const reason = /\.(bat|cmd)$/i.test(program)

@@ -1,4 +1,10 @@
-/** Runs one process of an adapter: sends it batches of lines, collects its answers, and ends it. */
+/**
+ * Manages one process of an adapter: writes batches of commands to it, collects the responses, and ends it.
+ *
+ * A process can end at any time, and who is to blame depends on when. For example, one that exits before it
+ * responds to "hello" has a wrong command line, which is a usage error. One that exits later may have hit a
+ * failed assertion in the library, which is a finding. `end` holds the error that says which it was.
+ */
 
 import type { ChildProcessWithoutNullStreams } from "node:child_process";
 import { setTimeout as sleep } from "node:timers/promises";
@@ -11,21 +17,21 @@ import { excerptLines, parseErrorOutput, type CrashReport } from "./error-output
 import { formatCommand, helloCommand, isPanicLine, quoteLine } from "./lines.ts";
 import { spawnGroup } from "./process-group.ts";
 
-/** The process has ended or hangs. The library may be to blame, so this is a finding and no usage error. */
+/** The process exited or hung during a run. The library may be to blame, so this becomes a violation of NoPanic. */
 export class AdapterCrash extends Error {
-  /** @param how - A predicate, such as "exited with code 2". */
+  /** @param how - For example, "exited with code 2". It is part of the signature that saved runs store, so keep its words. */
   constructor(
     how: string,
     readonly isHang: boolean,
     readonly report: CrashReport,
-    /** The same before the command's arguments were hidden in them. They must not be saved. */
+    /** The report before the adapter's arguments were hidden. It may contain a secret, so never save it. */
     readonly rawReport: CrashReport,
   ) {
     super(`the adapter ${how}`);
   }
 }
 
-/** The process has reported a panic, and then ended. That is one failure, and its other runs are merely cut short. */
+/** The process reported a panic and then exited. Only that run has failed. The process's other runs are just interrupted. */
 export class ExitAfterPanic extends Error {}
 
 export interface ProcessOptions {
@@ -36,37 +42,36 @@ export interface ProcessOptions {
 
 interface Batch {
   readonly size: number;
-  readonly answers: string[];
-  readonly finish: (answers: string[]) => void;
+  readonly responses: string[];
+  readonly finish: (responses: string[]) => void;
 }
 
-const maxAnswerMb = 16;
-/** A stack of a thousand frames fits. Earlier output is dropped, however much a library logs. */
+const maxResponseMb = 16;
+/** We keep only the end of the standard error, since a library may log a lot. This fits a stack of a thousand frames. */
 const keptErrorCharacters = 128 * 1024;
 const maxLinesInError = 30;
-/** The time for a process to answer its last commands, or for its pipes to empty after it has ended. */
+/** How long a process gets to respond to its last commands, or its pipes get to drain after it has exited. */
 const graceMs = 500;
-/** The time for a process that has answered everything to write a profile or its coverage, and end. */
+/** How long an idle process gets to exit. It may have to write a profile or its code coverage first. */
 const exitMs = 10_000;
 
-/** The commands whose processes do not end with their input. Nobody waits for those a second time. */
+/** The command lines whose processes did not exit when their input was closed. We do not wait for those again. */
 const lingeringCommands = new WeakSet<readonly string[]>();
 
 export class AdapterProcess {
-  /** Why the process can answer no more commands, or null while it can. */
+  /** Why the process accepts no more commands, or null while it does. */
   end: Error | null = null;
-  /** The number of answers so far. */
-  answered = 0;
-  /** The answer to "hello", unless the process ends first. */
-  readonly greeting: Promise<string[]>;
+  responseCount = 0;
+  /** Resolves to the response to "hello" as its only line, or to no lines if the process ends first. */
+  readonly helloResponse: Promise<string[]>;
 
   readonly #child: ChildProcessWithoutNullStreams;
   readonly #kill: () => void;
   readonly #closed: Promise<boolean>;
   readonly #decoder = new TextDecoder("utf-8", { fatal: true });
   readonly #batches: Batch[] = [];
-  /** Settles once the process is gone, and with it any lock or port that the next one needs. */
-  #gone: Promise<void> | undefined;
+  /** Resolves once the process has exited, and has thus released any lock or port that the next one needs. */
+  #terminated: Promise<void> | undefined;
   #partialLine = "";
   #lastLine = "";
   #errorOutput = "";
@@ -88,45 +93,46 @@ export class AdapterProcess {
         this.#errorOutput = this.#errorOutput.slice(-keptErrorCharacters);
       options.onErrorOutput(text);
     });
-    // A write fails if the process has ended, which "exit" reports with its cause.
+    // A write fails if the process has exited. We ignore that, because the "exit" event reports it with the cause.
     child.stdin.on("error", noop);
     child.on("exit", (code, signal) => void this.#reportExit(code, signal));
 
     child.stdin.write(formatCommand(helloCommand, 0));
-    this.greeting = this.#expect(1);
+    this.helloResponse = this.#expect(1);
   }
 
   get isAwaited(): boolean {
     return this.#batches.length > 0;
   }
 
-  /** Sends `size` lines in one write. If fewer answers come back, `end` says why. */
+  /** Sends `size` lines in one write. If fewer responses arrive, `end` says why. */
   async exchange(lines: string, size: number): Promise<string[]> {
-    // A process that died of these commands could lose its greeting too, and would seem not to have started.
-    if (this.answered === 0) await this.greeting;
-    if (this.end !== null) return this.#gone!.then(() => []);
+    // If these commands crashed the process, it could lose a buffered response to "hello", and would seem never
+    // to have started. So wait for that response first.
+    if (this.responseCount === 0) await this.helloResponse;
+    if (this.end !== null) return this.#terminated!.then(() => []);
     this.#child.stdin.write(lines);
     return this.#expect(size);
   }
 
   abortAsHung(waitedMs: number): void {
-    this.abort(this.#explainEnd(`gave no answer for ${waitedMs / 1000} s`, true));
+    this.abort(this.#explainEnd(`did not respond for ${waitedMs / 1000} s`, true));
   }
 
-  /** Ends the process and its children at once. */
+  /** Kills the process and its children at once. */
   abort(reason: Error): void {
     this.end ??= reason;
-    this.#gone ??= this.#destroy();
+    this.#terminated ??= this.#destroy();
   }
 
-  /** Lets the process end by itself, and ends it if it does not. */
+  /** Closes the process's input, and kills the process if it does not then exit by itself. */
   stop(reason = new Error("the adapter was stopped")): Promise<void> {
     this.end ??= reason;
-    return (this.#gone ??= this.#awaitExit().then(() => this.#destroy()));
+    return (this.#terminated ??= this.#awaitExit().then(() => this.#destroy()));
   }
 
   #expect(size: number): Promise<string[]> {
-    return new Promise((finish) => this.#batches.push({ size, answers: [], finish }));
+    return new Promise((finish) => this.#batches.push({ size, responses: [], finish }));
   }
 
   #receive(bytes: Buffer): void {
@@ -146,10 +152,10 @@ export class AdapterProcess {
     }
     this.#partialLine += text.slice(start);
 
-    if (this.#partialLine.length > maxAnswerMb * 2 ** 20) {
+    if (this.#partialLine.length > maxResponseMb * 2 ** 20) {
       this.abort(
         new UsageError(
-          `the adapter wrote more than ${maxAnswerMb} MB without ending its line, which begins ${quoteLine(this.#partialLine)}. Each answer must be one line.`,
+          `the adapter wrote more than ${maxResponseMb} MB without ending its line, which begins ${quoteLine(this.#partialLine)}. Each response must be one line.`,
         ),
       );
       this.#partialLine = "";
@@ -161,17 +167,17 @@ export class AdapterProcess {
     if (batch === undefined)
       return this.abort(
         new UsageError(
-          `the adapter wrote ${quoteLine(line)} when no command awaited an answer. Write one line for each command, and all other output to standard error.`,
+          `the adapter wrote ${quoteLine(line)} when no command was waiting for a response. Write one line for each command, and all other output to standard error.`,
         ),
       );
-    this.answered += 1;
+    this.responseCount += 1;
     this.#lastLine = line;
-    if (batch.answers.push(line) === batch.size) this.#batches.shift()!.finish(batch.answers);
+    if (batch.responses.push(line) === batch.size) this.#batches.shift()!.finish(batch.responses);
   }
 
   async #reportExit(code: number | null, signal: string | null): Promise<void> {
     if (this.end !== null) return;
-    // A child that is left behind would keep the pipes open, which may still hold the cause.
+    // The pipes may still hold the cause, so wait until they close. A surviving child would keep them open.
     this.#kill();
     await this.#closesWithin(graceMs);
     const how = signal === null ? `exited with code ${code}` : `was ended by ${signal}`;
@@ -179,23 +185,21 @@ export class AdapterProcess {
   }
 
   #explainEnd(how: string, isHang: boolean): Error {
-    if (this.answered > 0) {
-      const shown = hideArguments(this.#errorOutput, this.command);
-      return new AdapterCrash(
-        how,
-        isHang,
-        parseErrorOutput(shown),
-        parseErrorOutput(this.#errorOutput),
-      );
-    }
+    if (this.responseCount === 0) return this.#explainFailedStart(how, isHang);
+    const report = parseErrorOutput(hideArguments(this.#errorOutput, this.command));
+    return new AdapterCrash(how, isHang, report, parseErrorOutput(this.#errorOutput));
+  }
 
+  #explainFailedStart(how: string, isHang: boolean): UsageError {
     const { hasSibling } = this.options;
     const subject = hasSibling ? "a second process of the adapter" : "the adapter";
     const sentences = [
-      isHang ? `${subject} ${how} to "hello".` : `${subject} ${how} before it answered "hello".`,
+      isHang
+        ? `${subject} ${how} after "hello".`
+        : `${subject} ${how} before it responded to "hello".`,
     ];
     if (hasSibling) sentences.push("If it holds a lock or a port, use --jobs 1.");
-    else if (isHang) sentences.push("It must end each answer with a newline, and flush it.");
+    else if (isHang) sentences.push("It must end each response with a newline, and flush it.");
 
     const { cause, lines } = parseErrorOutput(this.#errorOutput);
     if (cause === null) return new UsageError(sentences.join(" "));
@@ -215,7 +219,7 @@ export class AdapterProcess {
     await this.#closesWithin(graceMs);
     const { stdin, stdout, stderr } = this.#child;
     for (const stream of [stdin, stdout, stderr]) stream.destroy();
-    for (const { answers, finish } of this.#batches.splice(0)) finish(answers);
+    for (const { responses, finish } of this.#batches.splice(0)) finish(responses);
   }
 
   async #closesWithin(ms: number): Promise<boolean> {

@@ -1,4 +1,4 @@
-/** An adapter that answers wrongly, dies, hangs, floods or is not deterministic gets one clear answer. */
+/** Tests that an adapter gets one clear error or verdict if it sends invalid responses, crashes, hangs or is not deterministic. */
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -50,7 +50,7 @@ test.for([
     /first: expected a log that ends before 2\^53/,
   ],
   ['patch=tick {"term":9007199254740992}', /term: expected an integer of less than 2\^53/],
-  ["print=reset {}\n{}", /the adapter wrote "\{\}" when no command awaited an answer/],
+  ["print=reset {}\n{}", /the adapter wrote "\{\}" when no command was waiting for a response/],
 ] as const)("%s is one error", async ([flag, message]) => {
   const { code, out, err } = await testToy("--members 3", [flag]);
   expect(err).toMatch(message);
@@ -68,7 +68,7 @@ test("null stands for an absent field, and an unknown field is pointed out", asy
   expect(report).toMatchObject({ answer: "pass", unknownFields: ["comit"] });
 });
 
-test("a command that does not start, or ends at once, is a usage error with its own words", async () => {
+test("a command that does not start, or ends at once, is a usage error that quotes its output", async () => {
   const run = (...command: string[]) => runWithoutDefaults("test", "--no-out", "--", ...command);
   expect(await run("no-such-adapter")).toMatchObject({
     code: 2,
@@ -79,7 +79,15 @@ test("a command that does not start, or ends at once, is a usage error with its 
   expect((await run(join(import.meta.filename, "x"))).code).toBe(2);
   const { code, err } = await run(process.execPath, "-e", "throw new TypeError('no library')");
   expect(code).toBe(2);
-  expect(err).toMatch(/exited with code 1 before it answered "hello"[^]*TypeError: no library/);
+  expect(err).toMatch(/exited with code 1 before it responded to "hello"[^]*TypeError: no library/);
+});
+
+test("a thread that escapes the adapter is an error that names it, and not a panic", async () => {
+  const { code, out, err } = await testToy("--members 3", [
+    'patch=tick {"escaped":"thread flusher\\n  at Log.flush(Log.java:7)"}',
+  ]);
+  expect(err).toMatch(/lost control of the library[^]*thread flusher\n +at Log\.flush/);
+  expect({ code, out }).toStrictEqual({ code: 2, out: "" });
 });
 
 slowTest("an endless line is refused", async () => {
@@ -89,13 +97,13 @@ slowTest("an endless line is refused", async () => {
 });
 
 slowTest(
-  "a death is blamed on the right step, although the adapter buffers its answers",
+  "a crash is blamed on the right step, although the adapter buffers its responses",
   async (context) => {
     const out = createTempDirectory(context);
     const thrown = await searchToy("--first", ["cuts"]);
-    const { code, out: screen } = await testToy("--first --out", ["cuts=exit"], out);
+    const { code, out: output } = await testToy("--first --out", ["cuts=exit"], out);
     expect(code).toBe(1);
-    expect(unwrap(screen)).toMatch(
+    expect(unwrap(output)).toMatch(
       /^FAIL NoPanic: the adapter exited with code 2: panic: cannot cut \d entries\. It happened again in 10 of 10/,
     );
 
@@ -111,13 +119,13 @@ slowTest(
   },
 );
 
-slowTest("a death is found although commands are sent ahead", async () => {
+slowTest("a crash is found although commands are sent ahead", async () => {
   const { code, failures } = await searchToy("--first", ["cuts=exit", "deterministic"]);
   expect(failures).toMatchObject([{ property: "NoPanic", replays: { reproduced: 10 } }]);
   expect(code).toBe(1);
 });
 
-slowTest("a death that no single run causes is unknown", async () => {
+slowTest("a crash that no single run causes is unknown", async () => {
   const { code, failures } = await searchToy("--steps 2500", ["leaks=exit", "deterministic"]);
   expect(failures).toMatchObject([{ property: "NoPanic", verdict: "unknown" }]);
   expect(failures[0]!.reason).toContain("out of memory");
@@ -136,7 +144,7 @@ slowTest("a hang ends the search, and leaves no process behind", async (context)
   );
   expect(await quorate.ended).toBe(1);
   expect(unwrap(quorate.out())).toMatch(
-    /^FAIL NoPanic: the adapter gave no answer for 2 s\..* a client writes .* It stopped because the adapter hangs\./,
+    /^FAIL NoPanic: the adapter did not respond for 2 s\..* a client writes .* It stopped because the adapter hangs\./,
   );
   await pollUntil("the children to end", 60, () => !readPids(pids).some(isRunning));
 });
@@ -164,7 +172,7 @@ slowTest(
   },
 );
 
-slowTest("a failure that comes back only now and then is shrunk and counted", async () => {
+slowTest("a failure that is flaky is shrunk and counted", async () => {
   const { code, failures } = await searchToy("--first", ["races"]);
   expect(code).toBe(1);
   expect(failures[0]!.replays.count).toBeGreaterThanOrEqual(failures[0]!.replays.reproduced);
@@ -172,7 +180,7 @@ slowTest("a failure that comes back only now and then is shrunk and counted", as
   expect(failures[0]!.steps).toBeLessThan(10);
 });
 
-slowTest("a failure that never comes back is unknown", async (context) => {
+slowTest("a failure that never reproduces is unknown", async (context) => {
   const marker = join(createTempDirectory(context), "marker");
   const { code, out } = await testToy("--steps 3000", [`once=${marker}`]);
   expect(unwrap(out)).toMatch(
@@ -181,7 +189,7 @@ slowTest("a failure that never comes back is unknown", async (context) => {
   expect(code).toBe(3);
 });
 
-slowTest("an adapter that ignores the seeds is searched all the same, and told", async () => {
+slowTest("an adapter that ignores the seeds is still searched, with a warning", async () => {
   const { code, out } = await testToy("--steps 5000", ["unseeded"]);
   expect(unwrap(out)).toMatch(/The adapter is not deterministic: \d of \d replayed runs diverged/);
   expect(code).toBe(0);
@@ -224,6 +232,6 @@ test.for([
     "FATAL ERROR: JavaScript heap out of memory",
   ],
   ["any other program", "one\n\u001b[31mgiving up\u001b[0m\n", "giving up"],
-])("the cause of a death is found in the output of %s", ([, output, cause]) => {
+])("the cause of a crash is found in the output of %s", ([, output, cause]) => {
   expect(parseErrorOutput(output!).cause).toBe(cause);
 });

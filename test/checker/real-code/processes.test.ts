@@ -1,4 +1,4 @@
-/** The processes of an adapter: what they are sent, how many run, and how they end. */
+/** Tests how quorate manages an adapter's processes: what it sends them, how many it runs, and how it ends them. */
 
 import { existsSync, readFileSync } from "node:fs";
 import { join } from "node:path";
@@ -16,8 +16,8 @@ import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { skipOnWindows } from "#test/support/windows.ts";
 import { isRunning, searchWithAdapter, soloCommand, testAdapter } from "./toy.ts";
 
-test("a body comes back byte for byte", async (context) => {
-  const odd = [
+test("a body is delivered byte for byte", async (context) => {
+  const unusual = [
     "9007199254740993",
     "7",
     "1.0",
@@ -27,7 +27,7 @@ test("a body comes back byte for byte", async (context) => {
     '{"2":1, "1":[{"body":"}"}]}',
     '"\\u0041\\\\"',
   ];
-  const bodies = fc.array(fc.oneof(fc.constantFrom(...odd), fc.json({ maxDepth: 3 })), {
+  const bodies = fc.array(fc.oneof(fc.constantFrom(...unusual), fc.json({ maxDepth: 3 })), {
     size: "small",
   });
   const command: Command = { op: "deliver", member: 1, seed: 0, arg: 0 };
@@ -48,12 +48,12 @@ test("a body comes back byte for byte", async (context) => {
         texts.map((text) => `${text}}\n`),
       );
     }),
-    // A line whose only body is a number is read in its own way.
-    { seed: getTestSeed(context), examples: odd.map((text) => [[text], "body"]) },
+    // A line whose only body is a number takes a shortcut in the parser.
+    { seed: getTestSeed(context), examples: unusual.map((text) => [[text], "body"]) },
   );
 });
 
-test("output that is not UTF-8 is an error, and a byte order mark is none", async () => {
+test("output that is not UTF-8 is an error, and a byte order mark is not", async () => {
   const write = (bytes: string) =>
     testAdapter("", [process.execPath, "-e", `process.stdout.write(${bytes})`]);
   expect((await write("Buffer.of(0x22, 0xff, 0x22, 10)")).err).toContain("not UTF-8");
@@ -87,7 +87,7 @@ slowTest("an adapter has time to write its coverage", async (context) => {
   expect(existsSync(coverage)).toBe(true);
 });
 
-slowTest("a search that ends before the greeting still prints its report", async () => {
+slowTest("a search that ends before the response to hello still prints its report", async () => {
   const silent = [process.execPath, "-e", "setInterval(() => {}, 1000)"];
   const report = await searchWithAdapter("--max-seconds 0.1", silent);
   expect(report).toMatchObject({ code: 3, answer: "unknown", earlyEnd: "time", checked: [] });

@@ -1,4 +1,4 @@
-/** Each property of a run has a library that violates it, and a correct one violates none. */
+/** Tests that each property fails for a library with the matching bug, and that a correct library violates none. */
 
 import { expect, test } from "vitest";
 
@@ -87,7 +87,7 @@ slowTest("one search lists different panics apart, and the same one once", async
   for (const { runs } of failures) expect(runs).toBeGreaterThan(1);
 });
 
-slowTest("--skip shows what lies behind a property, and says that it was left out", async () => {
+slowTest("--skip shows what lies behind a property, and says that it was skipped", async () => {
   const skipped = "LeaderCompleteness,CommittedOnMajority,AppliedNeverShrinks";
   const report = await searchToy(`--first --skip ${skipped}`, ["ignores-logs"]);
   expect(report.failures[0]!.property).toBe("StateMachineSafety");
@@ -102,7 +102,7 @@ slowTest("--skip NoPanic goes on after a panic", async () => {
   expect(report).toMatchObject({ code: 0, failures: [], steps: 10_000 });
 });
 
-slowTest("a follower that returns deposes a leader without PreVote", async () => {
+slowTest("without PreVote, a follower that returns forces the leader to step down", async () => {
   const { incidents, recoveries } = await searchToy("--steps 40000 --members 3");
   expect(incidents.runs).toBeGreaterThan(0);
   expect(incidents.deposed).toBe(incidents.runs);

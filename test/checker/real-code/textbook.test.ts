@@ -1,7 +1,12 @@
 /** Tests that no correct design of Raft fails, and that no exemption hides a bug. textbook/switches.mjs explains the switches. */
 
+import { range } from "es-toolkit";
 import { expect, test } from "vitest";
 
+import { Limits } from "#checker/core/explore/limits.ts";
+import { AdapterPool } from "#checker/real-code/protocol/pool.ts";
+import { replaySchedule } from "#checker/real-code/run/replay.ts";
+import type { Run } from "#checker/real-code/run/run.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
 import { extendedTest, selectBySuite, slowTest } from "#test/support/suite.ts";
 import { searchWithAdapter, textbookCommand } from "./toy.ts";
@@ -75,6 +80,44 @@ extendedTest("a stale member's campaigns still exceed --max-rounds", async (cont
   const { failures } = await search(options, "plain closeTimeouts");
   expect(failures).toMatchObject([{ property: "ElectionRounds", verdict: "violated" }]);
 });
+
+for (const bug of ["trustsPageCache", "commitInOwnFile"]) {
+  extendedTest(`the storage bug ${bug} fails`, async (context) => {
+    const report = await search(`--first --seed ${getTestSeed(context)}`, `plain ${bug}`);
+    expect(report.failures).toMatchObject([{ verdict: "violated" }]);
+  });
+}
+
+for (const [switches, disrupts] of [
+  ["plain preVote checkQuorum", false],
+  ["plain preVote checkQuorum campaignsAtStart", true],
+] as const) {
+  slowTest(
+    `with ${switches}, a reboot ${disrupts ? "disrupts" : "spares"} the leader`,
+    async () => {
+      const command = textbookCommand(...switches.split(" "));
+      await using pool = new AdapterPool({ command, maxCallMs: Infinity, limits: new Limits() });
+      const hello = await pool.greet();
+      const options = { hello, skip: [], livenessTimeouts: 30, budget: { left: Infinity } };
+
+      const runs: Run[] = [];
+      const seeds = range(12);
+      await pool.serve(1, 1, (slot) => {
+        const seed = seeds.pop();
+        if (seed === undefined) return null;
+        const recovery = { seed, down: [], tasks: ["reboot"] } as const;
+        const schedule = { setup: { members: 3, voters: 3, seed }, steps: [], recovery };
+        return replaySchedule(slot, schedule, options, "exact").then((run) => void runs.push(run));
+      });
+
+      const results = runs.map(({ recovery }) => recovery!.incident!);
+      expect(new Set(results.map(({ kind }) => kind))).toStrictEqual(
+        new Set(["followerReboot", "leaderReboot"]),
+      );
+      expect(results.map(({ hasDeposed }) => hasDeposed)).toStrictEqual(Array(12).fill(disrupts));
+    },
+  );
+}
 
 extendedTest("a member that replies before its write has ended fails", async (context) => {
   const report = await search(`--first --seed ${getTestSeed(context)}`, "plain repliesEarly");

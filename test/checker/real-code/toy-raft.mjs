@@ -1,5 +1,7 @@
-// A small Raft with its adapter. It shares no code with the model, and starts much faster than that one's.
-// Each argument turns on a bug of the library, a habit of the adapter, or a fault of the adapter.
+// A minimal Raft with its adapter, for the tests that need a quick search. A leader always sends its whole log.
+//
+// Each argument turns on a bug in the library, a capability of the adapter, or a mistake of the adapter. For example,
+// `node toy-raft.mjs forgets-vote one-cluster` loses its vote in a restart, and hosts one cluster at a time.
 
 import { spawn } from "node:child_process";
 import { appendFileSync, existsSync, writeFileSync, writeSync } from "node:fs";
@@ -12,7 +14,7 @@ const network = flags.get("network") ?? "any";
 
 let unseededState = 1;
 
-/** Stands for threads: its result depends on all that the process has done, and not on the run. */
+/** Imitates a race between threads. The result depends on everything that the process has done, and not on the seed. */
 function drawUnseeded() {
   unseededState = (unseededState * 48271) % 2147483647;
   return unseededState / 2147483647;
@@ -93,7 +95,7 @@ class Member {
     this.append(has("corrupts") ? write + 1000 : write);
   }
 
-  /** It answers at once, which is a bug. */
+  /** Serves the read without confirming the leadership, which is a bug. */
   read(id) {
     if (this.role === "leader") this.reads.push([id, this.listApplied().length]);
   }
@@ -104,16 +106,16 @@ class Member {
     if (message.term < this.term)
       return void (message.type === "Append" && this.send(from, "Stale"));
 
-    if (message.type === "Vote") this.answerVote(from, message);
+    if (message.type === "Vote") this.handleVote(from, message);
     if (message.type === "Granted" && this.role === "candidate") this.countVote(from);
-    if (message.type === "Append") this.answerAppend(from, message);
+    if (message.type === "Append") this.handleAppend(from, message);
     if (message.type === "Stored" && this.role === "leader") {
       this.matches.set(from, Math.max(this.matches.get(from) ?? 0, message.length));
       this.advanceCommit();
     }
   }
 
-  answerVote(from, { length, last }) {
+  handleVote(from, { length, last }) {
     const own = this.log.at(-1)?.term ?? 0;
     const isUpToDate = last > own || (last === own && length >= this.log.length);
     if (![0, from].includes(this.vote) || !(isUpToDate || has("ignores-logs"))) return;
@@ -122,10 +124,10 @@ class Member {
     this.send(from, "Granted");
   }
 
-  answerAppend(from, { log, commit }) {
+  handleAppend(from, { log, commit }) {
     this.role = "follower";
     if (!has("keeps-timer")) this.resetTimer();
-    // A follower that has missed two entries stays behind for ever.
+    // A follower that has missed two entries stays behind forever.
     if (has("never-catches-up") && log.length > this.log.length + 2) return;
     const isKnown = this.log[log.length - 1]?.term === log.at(-1).term;
     if (!isKnown && this.log.length > log.length)
@@ -204,11 +206,11 @@ function describe(cluster, member) {
   if (has("shuffles")) sent.sort(() => drawUnseeded() - 0.5);
 
   const applied = member.listApplied();
-  const answer = { sent, applied, leader: member.role === "leader" };
-  if (has("minimal")) return answer;
+  const response = { sent, applied, leader: member.role === "leader" };
+  if (has("minimal")) return response;
   const acked = [...member.acked, ...applied.filter((write) => member.waiting.delete(write))];
   const { term, commit, refused, reads } = member;
-  const full = { ...answer, term, acked, refused, reads };
+  const full = { ...response, term, acked, refused, reads };
   return has("hides-log") ? full : { ...full, commit, log: member.log.map((entry) => entry.term) };
 }
 
@@ -222,8 +224,13 @@ function respond(command) {
       ...(has("reads") ? ["read"] : []),
       ...(network === "stream" ? ["disconnect"] : []),
     ];
-    const habits = { clusters: !has("one-cluster"), deterministic: has("deterministic") };
-    return { electionTicks: Number(flags.get("election-ticks") ?? 6), ops, network, ...habits };
+    const capabilities = { clusters: !has("one-cluster"), deterministic: has("deterministic") };
+    return {
+      electionTicks: Number(flags.get("election-ticks") ?? 6),
+      ops,
+      network,
+      ...capabilities,
+    };
   }
   if (has("count")) appendFileSync(flags.get("count"), `${JSON.stringify(command)}\n`);
   commands += 1;
@@ -255,25 +262,25 @@ if (has("child")) {
   appendFileSync(flags.get("child"), `${process.pid}\n${child.pid}\n`);
 }
 
-// "patch=OP JSON" changes fields of the answers to one command, and "print=OP TEXT" replaces them.
+// "patch=OP JSON" changes fields of the responses to one command, and "print=OP TEXT" replaces them.
 const [patchedOp, patch] = flags.get("patch")?.split(/ (.*)/s) ?? [];
 const [printedOp, printed] = flags.get("print")?.split(/ (.*)/s) ?? [];
 
-let answers = "";
+let responses = "";
 createInterface({ input: process.stdin }).on("line", (line) => {
   const command = JSON.parse(line);
   if (has("floods") && command.op === "tick")
     return void setInterval(() => process.stdout.write("x".repeat(1e6)));
-  const answer = respond(command);
+  const response = respond(command);
   if (command.op === patchedOp)
     for (const [name, value] of Object.entries(JSON.parse(patch)))
-      answer[name] = value === "omit" ? undefined : value;
+      response[name] = value === "omit" ? undefined : value;
 
-  if (answers === "") process.nextTick(flush);
-  answers += `${command.op === printedOp ? printed : JSON.stringify(answer)}\n`;
+  if (responses === "") process.nextTick(flush);
+  responses += `${command.op === printedOp ? printed : JSON.stringify(response)}\n`;
 });
 
 function flush() {
-  process.stdout.write(answers);
-  answers = "";
+  process.stdout.write(responses);
+  responses = "";
 }

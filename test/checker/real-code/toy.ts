@@ -48,8 +48,8 @@ export async function searchWithAdapter(options: string, command: string[], ...p
   return { code, ...(JSON.parse(out) as TestReport) };
 }
 
-/** Joins the lines of a screen, so that a test does not depend on where they are wrapped. */
-export const unwrap = (screen: string): string => screen.replaceAll(/\s+/g, " ");
+/** Joins the lines of the output, so that a test does not depend on where they are wrapped. */
+export const unwrap = (output: string): string => output.replaceAll(/\s+/g, " ");
 
 export const isRunning = (pid: number): boolean =>
   attempt(() => process.kill(pid, 0))[0] === null &&
