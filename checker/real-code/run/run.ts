@@ -41,9 +41,6 @@ import {
   type StepCommand,
 } from "./step-commands.ts";
 
-export type { RecoveryCost, RecoveryRecord } from "./liveness-record.ts";
-export type { Observation };
-
 export interface RunOptions {
   readonly hello: Hello;
   /** The properties whose violations do not end the run. */

@@ -114,7 +114,9 @@ for (const [switches, disrupts] of [
       expect(new Set(results.map(({ kind }) => kind))).toStrictEqual(
         new Set(["followerReboot", "leaderReboot"]),
       );
-      expect(results.map(({ hasDeposed }) => hasDeposed)).toStrictEqual(Array(12).fill(disrupts));
+      // A former leader is a term behind its successor, so its campaign does not get ahead.
+      for (const { kind, hasDeposed } of results)
+        expect(hasDeposed).toBe(disrupts && kind === "followerReboot");
     },
   );
 }
