@@ -54,7 +54,7 @@ export function parseResponse(line: string, command: Command): object {
   }
 
   const { escaped, panic, triggered } = readAbortFields(response);
-  if (isFilled(escaped)) throw createEscapeError(command, escaped);
+  if (isFilled(escaped)) throw createEscapeError(escaped, command);
   if (isFilled(panic) && command.op !== "hello")
     return { panic, triggered: Array.isArray(triggered) ? triggered.filter(isFilled) : null };
 
@@ -77,7 +77,7 @@ export const isPanicLine = (line: string): boolean => isFilled(peekAbortFields(l
 /** @throws UsageError if the line reports that the adapter has lost control of the library. */
 export function rejectEscape(line: string, command: Command): void {
   const { escaped } = peekAbortFields(line);
-  if (isFilled(escaped)) throw createEscapeError(command, escaped);
+  if (isFilled(escaped)) throw createEscapeError(escaped, command);
 }
 
 /** The fields of a response that ends a run. We read them without the schema, since all others may be missing. */
@@ -91,9 +91,10 @@ const peekAbortFields = (line: string): AbortFields =>
 const isFilled = (value: unknown): value is string => typeof value === "string" && value !== "";
 
 /** No verdict can be trusted once something runs outside the simulation, so this ends the whole command. */
-function createEscapeError(command: Command, text: string): UsageError {
+export function createEscapeError(text: string, command?: Command): UsageError {
+  const when = command === undefined ? "" : ` during ${describeCommand(command)}`;
   return new UsageError(
-    `the adapter lost control of the library during ${describeCommand(command)}, so there is no verdict. This is not a bug in the library. The adapter must run every thread and timer, and no member may block on a lock. It reported:`,
+    `the adapter lost control of the library${when}, so there is no verdict. This is not a bug in the library. The adapter must run every thread and timer, and no member may block on a lock. It reported:`,
     ...readPanic(text)
       .lines.slice(0, maxEscapeLines)
       .map((line) => `  ${line}`),

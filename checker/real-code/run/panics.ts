@@ -6,6 +6,7 @@
  */
 
 import { readPanic, type CrashReport } from "#checker/real-code/protocol/error-output.ts";
+import { createEscapeError } from "#checker/real-code/protocol/lines.ts";
 import type { AdapterCrash } from "#checker/real-code/protocol/process.ts";
 import { RunViolation } from "./properties.ts";
 
@@ -27,8 +28,18 @@ export function describePanic(subject: string, text: string, shown = text): RunV
   return violation;
 }
 
+/**
+ * Go ends the process if a timer or channel of one member is used outside that member's synctest bubble. The Go
+ * kit cannot catch that error, so it cannot report the escape itself.
+ */
+const bubbleEscapePattern = /^fatal error: .*\b(synctest|bubble)\b/;
+
+/** @throws UsageError if the process died because code escaped the simulation, which is not a bug in the library. */
 export function describeCrash(crash: AdapterCrash): RunViolation {
   const { message, isHang, report, rawReport } = crash;
+  const escapeStart = report.lines.findIndex((line) => bubbleEscapePattern.test(line));
+  if (escapeStart !== -1) throw createEscapeError(report.lines.slice(escapeStart).join("\n"));
+
   // The last thing that a process logged before a hang is probably unrelated to the hang.
   const explain = ({ cause }: CrashReport): string =>
     isHang || cause === null ? message : `${message}: ${cause}`;

@@ -13,6 +13,7 @@ import { expect, test } from "vitest";
 import { repositoryRoot } from "#test/support/repository.ts";
 import {
   printCpp,
+  printGo,
   printJava,
   printPython,
   printRust,
@@ -24,6 +25,7 @@ const adapters = join(repositoryRoot, "checker/examples/adapters");
 const types = listProtocolTypes();
 
 test.for([
+  ["etcd/kit_protocol.go", printGo],
   ["openraft/src/kit/protocol.rs", printRust],
   ["java/src/main/java/quorate/kit/Protocol.java", printJava],
   ["python/kit_protocol.py", printPython],

@@ -11,12 +11,12 @@ import { isConfirmed } from "#checker/verdict/real-code.ts";
 import type { AdapterResponse } from "#checker/real-code/protocol/schema.ts";
 import { repositoryRoot } from "#test/support/repository.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
-import { buildGoroutinesAdapter } from "#test/tools/real-code/build.ts";
+import { buildWithGoKit } from "#test/tools/real-code/build.ts";
 import { searchCommand } from "#test/tools/real-code/search.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "quorate-"));
 afterAll(() => rmSync(directory, { recursive: true }));
-const adapter = buildGoroutinesAdapter(directory);
+const adapter = buildWithGoKit(directory, "goroutines");
 
 type Command = readonly [op: string, member: number, arg?: number];
 

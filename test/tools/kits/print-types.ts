@@ -14,9 +14,12 @@ const notice = "Code generated from quorate's schema of the adapter protocol. DO
 
 export function printGo({ enums, structs }: ProtocolTypes): string {
   const spelling = { integer: "uint64", string: "string", boolean: "bool", list: "[]%" };
-  const printField = ({ name, type, isRequired, description }: Field): string => {
-    // A pointer tells a missing number or flag from 0 and false.
-    const isPointer = !isRequired && (type.kind === "integer" || type.kind === "boolean");
+  const stateFields = structs.find(({ name }) => name === "State")!.fields;
+  const printField = (field: Field): string => {
+    const { name, type, isRequired, description } = field;
+    // A pointer tells a missing field from 0 or false. Only a member's state needs that distinction.
+    const isPointer =
+      stateFields.includes(field) && !isRequired && (type.kind === "integer" || name === "candidate");
     const goName = name === "id" ? "ID" : pascalCase(name);
     const goType = (isPointer ? "*" : "") + spell(type, spelling);
     const tag = `\`json:"${name}${isRequired ? "" : ",omitzero"}"\``;

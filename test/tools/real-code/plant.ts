@@ -1,27 +1,40 @@
-/** Plants bugs in a copy of a library. One build has them all, and the variable BUG names the one that is on. */
+/**
+ * Plants bugs in a copy of a library's source code.
+ *
+ * Building the library once for each bug would take too long. So one build contains all bugs, each behind
+ * a test of the environment variable BUG. For example, the edit
+ *
+ *     "vote-not-loaded": ["raft.go", "r.Vote = state.GetVote()", "if !ON { $& }"]
+ *
+ * turns that line of raft.go into `if !(bug == "vote-not-loaded") { r.Vote = state.GetVote() }`.
+ */
 
 import { readFileSync, writeFileSync } from "node:fs";
 import { join } from "node:path";
 
 import { chunk } from "es-toolkit";
 
-/** Replaces the one occurrence of `find`. In `replacement`, `$&` is that text, and ON tests whether the bug is on. Further pairs may follow. */
+/**
+ * Replaces the only occurrence of `find` in a file. In `replacement`, `$&` stands for the text that was
+ * found, and `ON` for the test of whether the bug is on. More pairs of `find` and `replacement` may follow.
+ */
 export type BugEdit = readonly [file: string, find: string, replacement: string, ...more: string[]];
 
-/** @param formatTest - Returns the code that takes the place of ON. */
+/** @param formatTest - Returns the expression that replaces `ON`, in the library's language. */
 export function plantBugs(
-  copy: string,
+  directory: string,
   bugs: Readonly<Record<string, BugEdit>>,
   formatTest: (name: string) => string,
 ): void {
   for (const [name, [file, ...edits]] of Object.entries(bugs)) {
-    const path = join(copy, file);
+    const path = join(directory, file);
     let text = readFileSync(path, "utf8");
-    for (const [find, replacement] of chunk(edits, 2)) {
-      // A second place may be in the code of an earlier bug, where this one would never run.
-      if (text.split(find!).length !== 2)
-        throw new Error(`${name}: expected one place in ${file} with ${find}`);
-      text = text.replace(find!, replacement!.replaceAll(/\bON\b/g, formatTest(name)));
+    for (const [find, replacement] of chunk(edits, 2) as [string, string][]) {
+      // With two matches, we might edit the code of an earlier bug, where this one would never run.
+      const matches = text.split(find).length - 1;
+      if (matches !== 1)
+        throw new Error(`${name}: expected one match in ${file}, but found ${matches}: ${find}`);
+      text = text.replace(find, replacement.replaceAll(/\bON\b/g, formatTest(name)));
     }
     writeFileSync(path, text);
   }

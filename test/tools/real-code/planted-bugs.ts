@@ -1,8 +1,12 @@
 /**
- * One-line bugs for a copy of etcd's library, v3.7.0. The moves of `quorate test` were tuned on most of these,
- * so they guard against regressions, and say little about other bugs. A name that ends in a commit undoes that
- * fix, which is of etcd-io/raft unless noted. Only the two stale reads are in v3.7.0 itself, and the copy has them
- * only if they are on.
+ * Lists the bugs that we plant in a copy of etcd's library, v3.7.0, to test that a search finds them.
+ *
+ * Each is an edit in the form that plant.ts describes. For example, "figure-8" lets a leader commit an
+ * entry of an earlier term by counting its replicas, as in Figure 8 of the Raft paper. A name that ends
+ * in a commit undoes that public fix, which is from etcd-io/raft unless a comment says otherwise.
+ *
+ * The search was tuned on most of these bugs. They guard against regressions, but finding them says
+ * little about how well the search finds other bugs.
  */
 
 import type { BugEdit } from "./plant.ts";
@@ -117,14 +121,18 @@ export const plantedBugs: Readonly<Record<string, BugEdit>> = {
   "learner-drops-writes": ["raft.go", "} else if r.disableProposalForwarding {", "} else if ON && r.isLearner || r.disableProposalForwarding {"],
   "forwarded-transfer-lost": ["raft.go", "case pb.MsgTransferLeader:\n\t\tif r.lead == None {", "case pb.MsgTransferLeader: if ON || r.lead == None {"],
 
-  // A server's own mistake
-  "client-forgotten": ["../adapter/member.go", "_ = m.node.Step(c.Body)", "led := m.leads(); $&; if ON && led && !m.leads() { m.host.clients = nil }"],
+  // Mistakes in the server around the library
+  "client-forgotten": ["../adapter/member.go", "_ = m.node.Step(message)", "led := m.isLeader(); $&; if ON && led && !m.isLeader() { m.host.clients = nil }"],
 
-  // The stale reads of v3.7.0
+  // The open bugs of v3.7.0. Each edit fixes its bug unless the bug is on.
+  // etcd#11510 has no fix in the library, so the server avoids it by ignoring a snapshot during a membership change.
+  "change-applied-after-snapshot-11510": ["../adapter/member.go", "case pb.MsgSnap:", "$& if !ON && m.lastChangeIndex > m.state.index { return }",
+    "restoredIndex uint64", "$&; lastChangeIndex uint64",
+    "func (m *member) trackLog(ready raft.Ready) {", "$& for _, entry := range ready.CommittedEntries { if isMembershipChange(entry) { m.lastChangeIndex = entry.GetIndex() } }"],
   "sole-voter-reads-early-b8a3280": ["raft.go", "r.trk.IsSingleton() {", "(ON || r.committedEntryInCurrentTerm()) && $&"],
   "removed-leader-reads-3009105": ["raft.go", "r.trk.IsSingleton() {", "(ON || r.trk.Progress[r.id] != nil && !r.isLearner) && $&"],
 
-  // Earlier fixes
+  // Bugs that earlier releases had
   "sole-voter-acks-early-437bcb8": ["raft.go", "li = r.raftLog.append(cloned...)", "$&; if pr := r.trk.Progress[r.id]; ON && pr != nil { pr.MaybeUpdate(li); r.maybeCommit() }"],
   "heir-stays-joint-477ebd8": ["raft.go", "newApplied >= r.pendingConfIndex && ", "$&!(ON && oldApplied >= r.pendingConfIndex) && "],
   "leaves-joint-twice-bd3c759": ["raft.go", "m, err := confChangeToMsg(nil)", "if ON { r.appendEntry(&pb.Entry{Type: pb.EntryConfChangeV2.Enum()}); return }; $&"],

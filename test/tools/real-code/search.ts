@@ -1,4 +1,8 @@
-/** Searches adapters without the command line, for tests and benchmarks. The build must be current. */
+/**
+ * Runs the search of `quorate test` from tests and benchmarks, without the command line. For example:
+ *
+ *     const { failures } = await searchCommand(["./adapter", "-pre-vote"], { seed: 1, steps: 50_000 });
+ */
 
 import { readdirSync } from "node:fs";
 import { join } from "node:path";
@@ -12,7 +16,10 @@ import { repositoryRoot } from "#test/support/repository.ts";
 
 type Options = Pick<SearchOptions, "seed" | "steps"> & Partial<SearchOptions>;
 
-/** Stops at the first failure. */
+/**
+ * By default, this stops at the first failure. Its timeout for a command is an hour, so that a busy machine
+ * cannot make an adapter look as if it hangs.
+ */
 export const searchCommand = (command: readonly string[], options: Options) =>
   searchAdapter({
     command,
@@ -26,6 +33,7 @@ export const searchCommand = (command: readonly string[], options: Options) =>
     ...options,
   });
 
+/** Returns the command of the adapter that hosts the model. It imports dist/, so build that first. */
 export const modelCommand = (variant: string): string[] => [
   process.execPath,
   join(repositoryRoot, "checker/examples/adapters/model.mjs"),
@@ -35,6 +43,7 @@ export const modelCommand = (variant: string): string[] => [
 export const searchModel = (variant: string, options: Options) =>
   searchCommand(modelCommand(variant), options);
 
+/** Returns the paths of the variant modules in which a search must find no violation. */
 export function listCorrectModules(): string[] {
   const directory = join(repositoryRoot, "test/corpus/pass");
   const names = readdirSync(directory, { recursive: true, encoding: "utf8" }).filter(isModulePath);

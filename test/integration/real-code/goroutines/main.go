@@ -1,5 +1,5 @@
 // A small Raft with goroutines, timers, blocking calls and blocking writes, to test the kit for Go.
-// It builds once kit.go lies beside it. Each append carries the leader's whole log.
+// It builds together with the kit's files. Each append carries the leader's whole log.
 package main
 
 import (
@@ -41,7 +41,7 @@ type server struct {
 
 func main() {
 	Serve(Adapter[message]{
-		Hello: Hello{ElectionTicks: 8, Network: "once", Ops: []string{"stall", "finish", "fail"}},
+		Hello: Hello{ElectionTicks: 8, Network: NetworkOnce, Ops: []Op{OpStall, OpFinish, OpFail}},
 		Tick:  tick,
 		Prepare: func(setup Setup) Machine[message] {
 			disk := &durable{}
