@@ -11,11 +11,10 @@ import { afterAll, expect } from "vitest";
 import { isConfirmed } from "#checker/verdict/real-code.ts";
 import type { AdapterResponse } from "#checker/real-code/protocol/schema.ts";
 import type { PropertyName } from "#checker/real-code/run/properties.ts";
-import { repositoryRoot } from "#test/support/repository.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
 import { extendedTest } from "#test/support/suite.ts";
 import type { openraftBugs } from "#test/tools/real-code/openraft-bugs.ts";
-import { buildOpenraftAdapter, runCargo } from "#test/tools/real-code/openraft.ts";
+import { buildOpenraftAdapter, openraftExample, runCargo } from "#test/tools/real-code/openraft.ts";
 import { searchCommand } from "#test/tools/real-code/search.ts";
 
 const directory = mkdtempSync(join(tmpdir(), "quorate-"));
@@ -24,12 +23,12 @@ const build = once(() => buildOpenraftAdapter(directory));
 
 type Command = readonly [op: string, arg?: number];
 
-/** Starts the first of `size` voters, gives it commands, and returns its last answer. */
+/** Starts the first of `size` voters, gives it commands, and returns its last response. */
 function ask(size: number, ...commands: readonly Command[]): AdapterResponse {
   const lines = [["reset", size] as const, ["restart"] as const, ...commands].map(([op, arg = 0]) =>
     JSON.stringify({ op, cluster: 0, member: op === "reset" ? size : 1, seed: 1, arg }),
   );
-  const output = execFileSync(build(), { input: `${lines.join("\n")}\n`, encoding: "utf8" });
+  const output = execFileSync(build(), ["--no-initialize", "--saves-commit"], { input: `${lines.join("\n")}\n`, encoding: "utf8" });
   return JSON.parse(output.trimEnd().split("\n").at(-1)!) as AdapterResponse;
 }
 
@@ -41,7 +40,7 @@ extendedTest("only ticks make a member time out", () => {
   expect(ask(3, ...timeOut)).toMatchObject({ candidate: true });
 });
 
-extendedTest("writes that follow each other are answered without a tick", () => {
+extendedTest("writes that follow each other are acknowledged without a tick", () => {
   const writes: Command[] = [...timeOut, ["propose", 7], ["propose", 8]];
   expect(ask(1, ...writes)).toMatchObject({ applied: [7, 8], acked: [8] });
 });
@@ -54,8 +53,8 @@ extendedTest("a stalled member lists its job, which can finish or be lost", () =
   expect(ask(1, ...write, ["restart"], ...timeOut)).toMatchObject({ leader: true, applied: [] });
 });
 
-extendedTest("a panic in a task has its text and its place", () => {
-  expect(ask(1, ["disconnect", 2]).panic).toMatch(/does not list disconnect\n +at .*main\.rs:\d+$/);
+extendedTest("a panic in a task has its text and its location", () => {
+  expect(ask(1, ["disconnect", 2]).panic).toMatch(/does not list Disconnect\n +at .*main\.rs:\d+$/);
 });
 
 extendedTest("a short search of the library as released finds no violation", async (context) => {
@@ -91,6 +90,6 @@ extendedTest.for(undoneFixes)(
 );
 
 extendedTest("Clippy has no complaint", () => {
-  const example = join(repositoryRoot, "checker/examples/adapters/openraft");
-  expect(() => runCargo(example, "clippy", "--locked", "--", "--deny=warnings")).not.toThrow();
+  const clippy = () => runCargo(openraftExample, "clippy", "--locked", "--", "--deny=warnings");
+  expect(clippy).not.toThrow();
 });

@@ -1,4 +1,10 @@
-/** Public bugs of openraft, for a copy of its release 0.10.2. Each name ends in the commit of the fix that is undone. */
+/**
+ * Lists public bugs of openraft that we put back into a copy of its release 0.10.2, to measure how well a
+ * search works on a library other than etcd's.
+ *
+ * Each is an edit in the form that plant.ts describes, and its name ends in the commit of the fix that the
+ * edit undoes. For example, "append-answered-early-ee460f376" undoes commit ee460f376.
+ */
 
 import type { BugEdit } from "./plant.ts";
 
@@ -8,7 +14,7 @@ const membership = "src/raft_state/membership_state/mod.rs";
 const core = "src/core/raft_core.rs";
 
 export const openraftBugs = {
-  // A restarted leader goes on in its term, although it may have lost an entry that a follower has.
+  // A restarted leader keeps leading in its old term, although it may have lost an entry that a follower has.
   "leader-resumes-401ea02d3": [
     engine,
     "let was_leader =",
@@ -22,31 +28,31 @@ export const openraftBugs = {
     "self.effective.is_campaigner(id) ||",
     "if ON { return self.effective.is_campaigner(id); } $&",
   ],
-  // A follower answers a snapshot that it does not need before it has stored the entries that it has instead.
+  // A follower that already has a snapshot's entries acknowledges the snapshot before those entries are synced.
   "needless-snapshot-answered-early-18ee3d1f8": [
     follower,
     "return Some(Condition::IOFlushed { io_id });",
     "if ON { return None; } $&",
   ],
-  // After a restart or a change of leader, it never answers such a snapshot.
+  // After a restart or a change of leader, a follower never replies to a snapshot that it does not need.
   "needless-snapshot-unanswered-748e45575": [
     follower,
     "let previous = self.state.accept_log_io(io_id.clone());\n\n            // The committed prefix",
     "if ON { return Some(Condition::IOFlushed { io_id }); } $&",
   ],
-  // A leader refuses writes until somebody else wins an election, even if nobody can.
+  // During a leadership transfer, a leader rejects writes until another member wins an election, even if nobody can.
   "transfer-has-no-deadline-58074a3e9": [
     "src/proposer/leader.rs",
     "let (_to, deadline) = self.transfer_to.as_ref()?;",
     "if ON { return None; } $&",
   ],
-  // An uncommitted change of members stays in force after a snapshot has replaced its entry.
+  // An uncommitted membership change stays in force after a snapshot has replaced its entry.
   "snapshot-keeps-lost-change-01e813a58": [
     membership,
     "if effective_is_purged",
     "$& && !(ON && self.effective.log_id().index() > membership_snapshot.log_id().index())",
   ],
-  // A refusal counts as a vote if its sender has heard of the candidate from somebody else.
+  // A rejection counts as a vote if its sender has heard of the candidate from another member.
   "refusal-counts-as-vote-94c820c30": [
     engine,
     "resp.vote_granted && &resp.vote",
@@ -61,31 +67,31 @@ export const openraftBugs = {
       self.replication_handler().update_local_progress(first);
     }`,
   ],
-  // The member with the longest log never learns the latest term from a refused pre-vote.
+  // The member with the longest log never learns the latest term from a rejected pre-vote.
   "prevote-refusal-ignored-d6a6d5620": [
     engine,
     "resp.vote.leader_id() > self.state.vote_ref().leader_id()",
     "!ON && $&",
   ],
-  // A leader changes the members before it has committed an entry of its own.
+  // A leader changes the membership before it has committed an entry of its own.
   "change-before-own-commit-6f5e9cc03": [
     core,
     "cluster_committed >= Some(noop_log_id)",
     "ON || $&",
   ],
-  // A deposed leader keeps the clients of entries that a snapshot has replaced.
+  // A former leader keeps clients waiting for entries that a snapshot has replaced.
   "snapshot-keeps-clients-13df5b322": [
     core,
     "fn discard_client_responders_upto(&mut self, upto: u64) {",
     "$& if ON { return; }",
   ],
-  // A deposed leader takes the refusal of its snapshot for an acknowledgment.
+  // A stale leader mistakes the rejection of its snapshot for an acknowledgment.
   "snapshot-refusal-echoes-vote-c9a463f5c": [
     engine,
     "SnapshotResponse::new(state.vote_ref().clone())",
     "if ON { return SnapshotResponse::new(vote.clone()); } $&",
   ],
-  // A deposed leader applies entries behind a snapshot that it is still installing, and looks up a client's purged entry.
+  // A former leader applies entries behind a snapshot that it is still installing, and looks up a client's purged entry.
   "client-outlives-its-entry-6523c5b6a": [
     core,
     "self.discard_client_responders_upto(log_id.index());",
@@ -103,7 +109,8 @@ export const openraftBugs = {
     "let condition = match &result {",
     "$& Ok(_) if ON => None,",
   ],
-  // A learner is added while a change is uncommitted, which then counts as committed, and survives its truncation.
+  // A learner can be added while a membership change is uncommitted. That change then counts as committed, and
+  // stays in force even if its entry is truncated.
   "learner-added-during-change-c8fccb222": [
     membership,
     "self.ensure_committed()?;\n\n        let effective = self.effective().membership();\n        let wrap",
@@ -142,7 +149,7 @@ export const openraftBugs = {
     "if start == end {",
     "$& if ON { return Err(&self.data.inflight); }",
   ],
-  // A restarted leader calls itself the leader without the state of one, so it neither leads nor campaigns.
+  // A restarted leader reports that it leads, but has no leader state, so it neither leads nor campaigns.
   "restarts-as-empty-leader-ff9a93357": [
     engine,
     "let was_leader = self.state.is_leader(&self.config.id);",
@@ -176,7 +183,7 @@ export const openraftBugs = {
     "self.state.accept_log_io(IOId::new_log_io(vote, last_log_id));",
     "$& self.knows_commit = true;",
   ],
-  // A restart finds a change of members twice if 64 entries follow it, and so takes it for committed.
+  // If 64 entries follow a membership change, a restarted member loads it twice, and so treats it as committed.
   "change-loaded-twice-918b48bcb": [
     "src/storage/helper.rs",
     "let step_start = std::cmp::max(start, end.saturating_sub(step));",
@@ -188,9 +195,9 @@ export const openraftBugs = {
     "let upto_index = upto.index();",
     `$& if ON { self.last().expect("index out of bounds: the list of log IDs is empty"); }`,
   ],
-  // A follower that has become the sole voter never counts its own vote as a quorum.
+  // A follower that has become the only voter never counts its own vote as a quorum.
   "sole-candidate-never-wins-86e2ccd07": [
-    // The original let a member that started as the sole voter lead without an election.
+    // The original code let a member that started as the only voter lead without an election.
     engine,
     "pub(crate) seen_greater_log: Option<LogIdOf<C>>,",
     "$& started_alone: bool,",
@@ -202,14 +209,14 @@ export const openraftBugs = {
     `let is_alone = self.state.membership_state.effective().voter_ids().all(|id| id == self.config.id);
     if ON && is_alone && !std::mem::take(&mut self.started_alone) { return; } $&`,
   ],
-  // A voter demands both a term and an index as high as its own, so two members can refuse each other for ever.
+  // A voter requires both a term and an index as high as its own, so two members can reject each other forever.
   "vote-needs-term-and-index-a48a3282c": [
     engine,
     "if req.last_log_id.as_ref() >= self.state.last_log_id() {",
     `let is_shorter = req.last_log_id.as_ref().map(|id| id.index()) < self.state.last_log_id().map(|id| id.index());
     if !(ON && is_shorter) && req.last_log_id.as_ref() >= self.state.last_log_id() {`,
   ],
-  // A sole voter that has learners commits only when one of them answers.
+  // A single voter with learners commits only when one of them replies.
   "sole-voter-awaits-learner-4d58a51e4": [
     "src/engine/handler/replication_handler/mod.rs",
     'let quorum_accepted = quorum_accepted.clone();\n\n        tracing::debug!(\n            "after updating progress',

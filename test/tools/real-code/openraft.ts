@@ -6,7 +6,7 @@
 
 import { execFileSync } from "node:child_process";
 import { appendFileSync, cpSync } from "node:fs";
-import { dirname, join } from "node:path";
+import { basename, dirname, join } from "node:path";
 
 import { repositoryRoot } from "#test/support/repository.ts";
 import { openraftBugs } from "./openraft-bugs.ts";
@@ -15,7 +15,7 @@ import { plantBugs } from "./plant.ts";
 export const openraftExample = join(repositoryRoot, "checker/examples/adapters/openraft");
 
 /** A full build takes minutes, so all builds share their compiled dependencies. */
-const targetDirectory =
+export const cargoTargetDirectory =
   process.env["CARGO_TARGET_DIR"] ?? join(repositoryRoot, "node_modules/.cache/cargo");
 
 const bugVariable = `
@@ -34,7 +34,20 @@ export function buildOpenraftAdapter(directory: string): string {
 
   runCargo(source, "build", "--config", `patch.crates-io.openraft.path=${JSON.stringify(library)}`);
   const program = join(directory, "openraft-adapter");
-  cpSync(join(targetDirectory, "debug/adapter"), program);
+  cpSync(join(cargoTargetDirectory, "debug/adapter"), program);
+  return program;
+}
+
+/** Builds the probe of the kits' conformance test in `directory`, and returns its path. */
+export function buildRustProbe(directory: string): string {
+  const probe = join(repositoryRoot, "test/integration/real-code/kits/probes/rust");
+  cpSync(probe, directory, { recursive: true });
+  for (const path of ["Cargo.lock", "src/kit.rs", "src/kit"])
+    cpSync(join(openraftExample, path), join(directory, basename(path)), { recursive: true });
+
+  runCargo(directory, "build");
+  const program = join(directory, "probe");
+  cpSync(join(cargoTargetDirectory, "debug/probe"), program);
   return program;
 }
 
@@ -50,6 +63,6 @@ export const runCargo = (cwd: string, ...args: readonly string[]): string =>
   execFileSync("cargo", ["--quiet", ...args], {
     cwd,
     encoding: "utf8",
-    env: { ...process.env, CARGO_TARGET_DIR: targetDirectory },
+    env: { ...process.env, CARGO_TARGET_DIR: cargoTargetDirectory },
     maxBuffer: Infinity,
   });
