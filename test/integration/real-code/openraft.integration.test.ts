@@ -28,7 +28,10 @@ function ask(size: number, ...commands: readonly Command[]): AdapterResponse {
   const lines = [["reset", size] as const, ["restart"] as const, ...commands].map(([op, arg = 0]) =>
     JSON.stringify({ op, cluster: 0, member: op === "reset" ? size : 1, seed: 1, arg }),
   );
-  const output = execFileSync(build(), ["--no-initialize", "--saves-commit"], { input: `${lines.join("\n")}\n`, encoding: "utf8" });
+  const output = execFileSync(build(), ["--no-initialize", "--saves-commit"], {
+    input: `${lines.join("\n")}\n`,
+    encoding: "utf8",
+  });
   return JSON.parse(output.trimEnd().split("\n").at(-1)!) as AdapterResponse;
 }
 

@@ -19,7 +19,9 @@ export function printGo({ enums, structs }: ProtocolTypes): string {
     const { name, type, isRequired, description } = field;
     // A pointer tells a missing field from 0 or false. Only a member's state needs that distinction.
     const isPointer =
-      stateFields.includes(field) && !isRequired && (type.kind === "integer" || name === "candidate");
+      stateFields.includes(field) &&
+      !isRequired &&
+      (type.kind === "integer" || name === "candidate");
     const goName = name === "id" ? "ID" : pascalCase(name);
     const goType = (isPointer ? "*" : "") + spell(type, spelling);
     const tag = `\`json:"${name}${isRequired ? "" : ",omitzero"}"\``;
