@@ -9,6 +9,7 @@ import { repositoryRoot } from "#test/support/repository.ts";
 import { listFields, type Schema } from "#test/support/schema-fields.ts";
 import {
   documentPaths,
+  listQuotedCode,
   listRelativeLinks,
   matchesExcerpt,
   parseTranscript,
@@ -78,6 +79,14 @@ test("every relative link leads to a file, and to a heading if it names one", ()
       expect(anchors, `${path}: ${link}`).toContain(anchor);
     }
   }
+});
+
+test("every quotation of code is in its file, apart from the indentation", () => {
+  const unindent = (code: string): string => code.replaceAll(/^ +/gm, "");
+  const quotations = documentPaths.flatMap((path) => listQuotedCode(readDocument(path)));
+  expect(quotations).not.toEqual([]);
+  for (const { path, code } of quotations)
+    expect(unindent(readDocument(path))).toContain(unindent(code));
 });
 
 test("every file that begins a row of a table exists", () => {

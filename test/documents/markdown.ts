@@ -39,6 +39,13 @@ export interface Transcript {
   readonly blocks: readonly (readonly ShownCommand[])[];
 }
 
+/** Returns each code block that is marked `from=PATH`, because it quotes a part of that file. */
+export const listQuotedCode = (markdown: string): { path: string; code: string }[] =>
+  [...markdown.matchAll(/^```\w+ from=(\S+)\n([^]*?)^```$/gm)].map(([, path, code]) => ({
+    path: path!,
+    code: code!,
+  }));
+
 /** "quorate test" is the name of a feature, and a word in capitals stands for the reader's own. */
 const isWholeCommand = (inline: string): boolean =>
   /^(npx )?quorate /.test(inline) && inline !== "quorate test" && !/ [A-Z]{3,}( |$)/.test(inline);
@@ -63,8 +70,10 @@ export function parseTranscript(markdown: string): Transcript {
       blocks.push(body.trim().split(/\n+/).map(parseCommand));
     } else if (info === "console" && body.startsWith("$ ")) {
       blocks.push(body.split(/^\$ /m).slice(1).map(parseCommand));
-    } else if (info !== "text") {
-      throw new Error(`code block "${info}": expected sh, console with $, text or file=NAME`);
+    } else if (info !== "text" && !/ from=\S+$/.test(info)) {
+      throw new Error(
+        `code block "${info}": expected sh, console with $, text, file=NAME or from=PATH`,
+      );
     }
   }
   return { files, blocks };
