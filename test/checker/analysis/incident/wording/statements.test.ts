@@ -283,7 +283,7 @@ test.for<[string, string, RegExp]>([
   [
     "another's ignored requests",
     `${disrupt}; 5010 b campaign 4; 5020 d refused b lease; 6000 a elected 5`,
-    /deposed a\. b called 1 election, which d ignored/,
+    /forced a to step down\. b started 1 election, which d ignored/,
   ],
   [
     "a pre-vote is no election",
@@ -298,7 +298,7 @@ test.for<[string, string, RegExp]>([
   [
     "voters of several rounds",
     `${timeOut}; 5001 c refused b oldTerm; 5010 b campaign 4; 5011 a refused b oldTerm; 6000 c elected 9`,
-    /^b called 2 elections, which a and c ignored/,
+    /^b started 2 elections, which a and c ignored/,
   ],
   [
     "timeouts after a failed handover",
@@ -480,7 +480,7 @@ test("loops are numbered and labeled, and each phase has its facts in order", ()
   const phases = listPhases(outage, null);
   expect(phases.map(({ facts, loop }) => [facts.map(({ timeMs }) => timeMs), loop])).toEqual([
     [[4900], undefined],
-    [[5000, 5020, 6010], { label: "Loop 1: c deposes each new leader", deposes: true }],
+    [[5000, 5020, 6010], { label: "Loop 1: c forces each new leader to step down", deposes: true }],
     [
       [7000, 7001, 7002, 8000, 8001, 8002],
       { label: "Loop 2: c loses, and resets timers", deposes: false },
