@@ -13,7 +13,7 @@
 
 import { isLeaderlessInterval, toClusterOutage } from "./cluster-outages.ts";
 import { isKind, lacksLeader, leaderOf, selectFacts, sliceByTime } from "./facts.ts";
-import type { LogGap } from "./log-gaps.ts";
+import type { GapInLog } from "./log-gaps.ts";
 import type { Logs } from "./logs.ts";
 import { findBeginning, listFactsIn, maxQuietTimeouts, type Outage } from "./outage.ts";
 import { explainOutage, type ExplainedOutage } from "./outages.ts";
@@ -90,7 +90,7 @@ export function endsInLaterTerm({ trigger, last }: Outage, { facts }: Logs): boo
   return before !== undefined && before.term < last.term;
 }
 
-function findNearbyGap(outage: Outage, logs: Logs): LogGap | undefined {
+function findNearbyGap(outage: Outage, logs: Logs): GapInLog | undefined {
   const { first, trigger, last, isOngoing, timeoutMs } = outage;
   const quietMs = maxQuietTimeouts * timeoutMs;
   const beginningMs = Math.min(first.timeMs, findBeginning(outage, logs).timeMs);

@@ -32,7 +32,7 @@ import type { SourceLocation } from "#traces/files/location.ts";
 import { maxLinesInStep, readFormerLeader } from "./read-facts.ts";
 
 /** The lines are missing at some time after `startMs`, and before `endMs`. */
-export interface LogGap {
+export interface GapInLog {
   /** The names of those who may have written them. */
   readonly members: readonly string[];
   readonly startMs: number;
@@ -65,7 +65,7 @@ export function listFilteredDespiteCuts({ members, sources }: LogHistory): Membe
 export function findLogGaps(
   { sources, members }: LogHistory,
   order: CausallyOrderedEvents,
-): LogGap[] {
+): GapInLog[] {
   const logGaps = [
     ...sources.flatMap((source) => locateCutLines(source, order)),
     ...members.flatMap((member) => locateLostLines(member, order)),
@@ -76,7 +76,7 @@ export function findLogGaps(
 function locateCutLines(
   { file, cutLines }: FileParseReport,
   order: CausallyOrderedEvents,
-): LogGap[] {
+): GapInLog[] {
   if (cutLines.length === 0) return [];
   const rowOf = ({ line }: HistoryEvent): number => line.location.line;
   const events = sortBy(
@@ -102,7 +102,7 @@ function locateCutLines(
 function dateCutLine(
   { timestamps }: CutLine,
   neighbors: readonly HistoryEvent[],
-): Omit<LogGap, "members"> {
+): Omit<GapInLog, "members"> {
   // A file may have its newest line first.
   const times = neighbors.map(({ timeMs }) => timeMs).sort((a, b) => a - b);
   const [startMs = -Infinity, endMs = Infinity] = times.length === 2 ? times : [];
@@ -123,7 +123,7 @@ function dateCutLine(
  * Locates the gaps before a jump of the term or an unexplained step-down. Each begins at the last Raft
  * line of the previous step.
  */
-function locateLostLines(member: MemberHistory, order: CausallyOrderedEvents): LogGap[] {
+function locateLostLines(member: MemberHistory, order: CausallyOrderedEvents): GapInLog[] {
   const signs = new Set<unknown>([...listTermJumps(member), ...listUnexplainedStepDowns(member)]);
   if (signs.size === 0) return [];
   const events = order.byMember.get(member.id)!.filter(({ line }) => line.source === "raft");
@@ -139,7 +139,7 @@ function locateLostLines(member: MemberHistory, order: CausallyOrderedEvents): L
 
 /** Returns the time until which a member's log has gaps that begin before `untilMs`, or -Infinity if it has none. */
 export const findEndOfGapsMs = (
-  logGaps: readonly LogGap[],
+  logGaps: readonly GapInLog[],
   member: string,
   untilMs = Infinity,
 ): number =>

@@ -17,7 +17,7 @@ import { guessElectionMs, type TimerOptions } from "#checker/analysis/logs/histo
 import { listLoggedVoters } from "#checker/analysis/logs/history/voter-lists.ts";
 import { findDowntimes, isLateMessage, type Downtime } from "./downtimes.ts";
 import { findLastByTime, leaderOf, sliceByTime, type Fact, type FactOf } from "./facts.ts";
-import { findEndOfGapsMs, findLogGaps, type LogGap } from "./log-gaps.ts";
+import { findEndOfGapsMs, findLogGaps, type GapInLog } from "./log-gaps.ts";
 import { readFacts } from "./read-facts.ts";
 
 export interface Logs {
@@ -28,7 +28,7 @@ export interface Logs {
   readonly listFacts: <Kind extends Fact["kind"]>(kind: Kind) => readonly FactOf<Kind>[];
   readonly listFactsOf: (member: string) => readonly Fact[];
   readonly downtimes: readonly Downtime[];
-  readonly logGaps: readonly LogGap[];
+  readonly logGaps: readonly GapInLog[];
   readonly nameOf: (id: string) => string;
   /** Returns the IDs of the voters at a time, or null if no log lists them, or the last list is outdated. */
   readonly listVoters: (timeMs: number) => readonly string[] | null;
@@ -164,7 +164,7 @@ function createVoterLookup(
 function collectVoterLists(
   { members }: LogHistory,
   order: CausallyOrderedEvents,
-  logGaps: readonly LogGap[],
+  logGaps: readonly GapInLog[],
 ) {
   const byLine = new Map(members.flatMap((member) => [...listLoggedVoters(member)]));
   const lists: VoterList[] = [];

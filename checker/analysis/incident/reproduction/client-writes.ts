@@ -11,7 +11,7 @@
 import { noNode } from "#model/raft/ids.ts";
 import { lastIndex } from "#model/raft/log.ts";
 import type { MemberIndex } from "./segments.ts";
-import { isRunning, type GuidedExecution } from "./guided-execution.ts";
+import { isUpAndUnpaused, type GuidedExecution } from "./guided-execution.ts";
 import { maxReplayedWrites } from "./initial-logs.ts";
 import { crossesSplit } from "./split-network.ts";
 
@@ -26,7 +26,7 @@ export function writeOne(
 ): boolean {
   for (const [i, member] of execution.members.entries()) {
     const { role, leadTransferee } = member.node;
-    const acceptsWrites = role === "leader" && isRunning(member) && leadTransferee === noNode;
+    const acceptsWrites = role === "leader" && isUpAndUnpaused(member) && leadTransferee === noNode;
     if (acceptsWrites && isWriteDue(execution, i, aboutToBeCutOff) && execution.take(i, "propose"))
       return true;
   }

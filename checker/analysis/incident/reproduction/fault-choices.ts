@@ -13,13 +13,13 @@
 import { noNode } from "#model/raft/ids.ts";
 import { costs, type Choice } from "./choice.ts";
 import { toMemberIndex, toNodeId, type MemberIndex } from "./segments.ts";
-import { isRunning, type GuidedExecution } from "./guided-execution.ts";
+import { isUpAndUnpaused, type GuidedExecution } from "./guided-execution.ts";
 import { replicateTo } from "./forced-steps.ts";
 import { mustTimeOut } from "./tick-choices.ts";
 
 export function listFaultChoices(execution: GuidedExecution, member: MemberIndex): Choice[] {
   const state = execution.members[member]!;
-  if (!isRunning(state)) return [];
+  if (!isUpAndUnpaused(state)) return [];
   if (state.node.role === "leader") return listLeaderFaults(execution, member);
   return [...listFollowerStops(execution, member), ...listFollowerPartitions(execution, member)];
 }
@@ -94,7 +94,7 @@ function listFollowerPartitions(execution: GuidedExecution, member: MemberIndex)
   const hasMessagesToLose =
     execution.faultyLinks.length > 0 ||
     execution.members.some(
-      (peer) => peer.node.role === "leader" && isRunning(peer) && !peer.isolated,
+      (peer) => peer.node.role === "leader" && isUpAndUnpaused(peer) && !peer.isolated,
     );
   if (!hasMessagesToLose || !mayIsolate(execution, member) || !seemsPartitioned(execution, member))
     return [];
@@ -149,7 +149,7 @@ function listLeaderFaults(execution: GuidedExecution, leader: MemberIndex): Choi
 
 function follows({ members }: GuidedExecution, member: MemberIndex, leader: MemberIndex): boolean {
   const state = members[member]!;
-  return isRunning(state) && !state.isolated && state.node.lead === toNodeId(leader);
+  return isUpAndUnpaused(state) && !state.isolated && state.node.lead === toNodeId(leader);
 }
 
 /** A leader steps down one to two election timeouts after it last heard from a quorum. */

@@ -7,7 +7,11 @@
 import { createInitialState } from "#model/cluster/scenarios/initial-state.ts";
 import type { InitialMemberSpec, Scenario } from "#model/cluster/scenarios/scenarios.ts";
 import { listSegmentLines, toNodeId, type LogSegment, type MemberIndex } from "./segments.ts";
-import { GuidedExecution, isRunning, type GuidedExecutionContext } from "./guided-execution.ts";
+import {
+  GuidedExecution,
+  isUpAndUnpaused,
+  type GuidedExecutionContext,
+} from "./guided-execution.ts";
 import { rewindBeforeLatestClientWrites } from "./initial-logs.ts";
 import { allowAllFaults, guidedSearchConfig } from "./search-model.ts";
 import type { SegmentOrigin } from "./timing.ts";
@@ -87,7 +91,7 @@ function createExecution(context: GuidedExecutionContext, specs: Specs): GuidedE
   const state = createInitialState(cluster.rules, allowAllFaults(scenario), guidedSearchConfig);
   const time = timing.begin(
     findOrigin(segment, context.scenario),
-    state.localStates.map(isRunning),
+    state.localStates.map(isUpAndUnpaused),
   );
   return new GuidedExecution(context, scenario, state, time);
 }

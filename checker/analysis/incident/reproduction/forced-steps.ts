@@ -23,7 +23,7 @@ import type { Message } from "#model/raft/message.ts";
 import { writeOne } from "./client-writes.ts";
 import { toMemberIndex, type MemberIndex } from "./segments.ts";
 import { electionLineKinds } from "./expected-lines.ts";
-import { isRunning, type GuidedExecution } from "./guided-execution.ts";
+import { isUpAndUnpaused, type GuidedExecution } from "./guided-execution.ts";
 import { isAheadOf } from "./initial-logs.ts";
 import { crossesSplit } from "./split-network.ts";
 import type { ExecutionTime } from "./timing.ts";
@@ -41,7 +41,7 @@ export function runToQuiescence(execution: GuidedExecution): void {
     if (hasStepped) continue;
 
     for (const [i, member] of execution.members.entries()) {
-      if (isRunning(member)) holdOrLoseInbox(execution, i);
+      if (isUpAndUnpaused(member)) holdOrLoseInbox(execution, i);
     }
     return;
   }
@@ -63,7 +63,7 @@ const cachedDeliveriesOf = memoizeByObject<Member, ModelMemberTransition[]>(() =
 /** Delivers a message that prints lines, or one that prints none. Returns false if none fits. */
 function deliverOne(execution: GuidedExecution, wanted: "printing" | "silent"): boolean {
   for (const [i, member] of execution.members.entries()) {
-    if (!isRunning(member)) continue;
+    if (!isUpAndUnpaused(member)) continue;
     const cache = cachedDeliveriesOf(member);
 
     // A member's messages may be delivered in any order, as etcd's streams allow.

@@ -50,7 +50,7 @@ export interface GuidedStep extends Pick<ExecutionTime, "cursors" | "notBefore">
   readonly previous: GuidedStep | null;
 }
 
-export const isRunning = ({ up, paused }: Member): boolean => up && paused === undefined;
+export const isUpAndUnpaused = ({ up, paused }: Member): boolean => up && paused === undefined;
 
 /** An execution that prints a prefix of each member's lines. Its methods append steps to it. */
 export class GuidedExecution {

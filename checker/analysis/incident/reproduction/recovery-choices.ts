@@ -7,7 +7,7 @@
 import { noNode } from "#model/raft/ids.ts";
 import { costs, type Choice } from "./choice.ts";
 import { toNodeId, type MemberIndex } from "./segments.ts";
-import { isRunning, type GuidedExecution } from "./guided-execution.ts";
+import { isUpAndUnpaused, type GuidedExecution } from "./guided-execution.ts";
 import { replicateTo, runToQuiescence } from "./forced-steps.ts";
 
 export const listRecoveries = (execution: GuidedExecution, member: MemberIndex): Choice[] => [
@@ -68,7 +68,7 @@ function listResumptions(execution: GuidedExecution, member: MemberIndex): Choic
 /** A restarted member advances its election timer once its peers have connected. */
 function listTickAdvances(execution: GuidedExecution, member: MemberIndex): Choice[] {
   const state = execution.members[member]!;
-  if (!isRunning(state) || state.pendingAdvanceTicks === 0 || state.isolated) return [];
+  if (!isUpAndUnpaused(state) || state.pendingAdvanceTicks === 0 || state.isolated) return [];
 
   const choices = [
     free((next) => advanceTimer(next, member, { mayExpire: execution.hasLog(member) })),

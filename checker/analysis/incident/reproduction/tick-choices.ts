@@ -8,13 +8,13 @@
 
 import { costs, type Choice } from "./choice.ts";
 import type { MemberIndex } from "./segments.ts";
-import { isRunning, type GuidedExecution } from "./guided-execution.ts";
+import { isUpAndUnpaused, type GuidedExecution } from "./guided-execution.ts";
 
 export function listTicks(execution: GuidedExecution): Choice[] {
   const { members, time, tickOrder, context } = execution;
   const { timing } = context;
   const running = [...members.keys()]
-    .filter((i) => isRunning(members[i]!))
+    .filter((i) => isUpAndUnpaused(members[i]!))
     .sort((a, b) => timing.getNextTickMs(time, a) - timing.getNextTickMs(time, b));
 
   const isFirstRound =

@@ -80,7 +80,7 @@ export class SegmentTimingConstraints {
   }
 
   /** Returns the timing before the first step. */
-  begin(origin: SegmentOrigin, isRunning: readonly boolean[]): ExecutionTime {
+  begin(origin: SegmentOrigin, isUpAndUnpaused: readonly boolean[]): ExecutionTime {
     const zone = DifferenceBoundMatrix.unconstrained(clockZero(this.#members.length));
     zone.constrain(now, start, 0, 0);
     this.#relateClocks(zone);
@@ -96,7 +96,7 @@ export class SegmentTimingConstraints {
     const firstTicks = this.#members.map(() => null);
     let time: ExecutionTime = { zone, firstTicks, ticks: zeros, cursors: zeros, notBefore: [] };
     for (const member of this.#members.keys()) {
-      if (isRunning[member]) time = this.startTicking(time, member);
+      if (isUpAndUnpaused[member]) time = this.startTicking(time, member);
     }
     return { ...time, notBefore: [] };
   }

@@ -7,7 +7,7 @@
 
 import type { SourceLocation } from "#traces/files/location.ts";
 import type { ParsedRaftLine } from "#traces/format/raft-lines.ts";
-import type { MemberId, MemberName, PeerUrl } from "./identifiers.ts";
+import type { MemberId, EtcdMemberName, PeerUrl } from "./identifiers.ts";
 
 /**
  * The parsed logs. Lines of different members are not ordered relative to each other;
@@ -38,7 +38,7 @@ export interface Reset {
    */
   readonly kind:
     "forced" | "restored" | "emptied" | "seemsEmptied" | "otherCluster" | "otherVoters";
-  readonly member: MemberName;
+  readonly member: EtcdMemberName;
   readonly version: string | null;
   readonly line: LogLine;
   /** The line that it contradicts, if it shows no reset by itself. */
@@ -207,9 +207,9 @@ export type MemberListEntry =
   /** From `added member 4bc7141c11bf71da [http://10.0.0.1:2380] to cluster …`. */
   | { readonly kind: "idAndUrl"; readonly id: MemberId; readonly url: PeerUrl }
   /** From `initial cluster = infra1=http://10.0.0.1:2380,…`. */
-  | { readonly kind: "nameAndUrl"; readonly name: MemberName; readonly url: PeerUrl }
+  | { readonly kind: "nameAndUrl"; readonly name: EtcdMemberName; readonly url: PeerUrl }
   /** From a line that a user has added, such as `infra1: 4bc7141c11bf71da`. */
-  | { readonly kind: "idAndName"; readonly id: MemberId; readonly name: MemberName };
+  | { readonly kind: "idAndName"; readonly id: MemberId; readonly name: EtcdMemberName };
 
 /** A name for the member with a hexadecimal ID, as in `--member infra1=4bc7141c11bf71da`. */
 export interface MemberAlias {

@@ -14,7 +14,7 @@ type Labeled<Label extends string> = string & { readonly label?: Label };
 
 /** In lower-case hexadecimal without leading zeros, as Raft prints it. */
 export type MemberId = Labeled<"ID">;
-export type MemberName = Labeled<"name">;
+export type EtcdMemberName = Labeled<"name">;
 export type PeerUrl = Labeled<"URL">;
 export type FilePath = Labeled<"path">;
 
@@ -22,7 +22,7 @@ export type FilePath = Labeled<"path">;
  * What tells a member's lines from those of the others. It is the member's ID if any line states it.
  * Failing that, it is the member's name or, as a last resort, the path of its log.
  */
-export type MemberKey = MemberId | MemberName | FilePath;
+export type MemberKey = MemberId | EtcdMemberName | FilePath;
 
 /** The ID that Raft logs for "no member", as in `vote: 0`. */
 export const noMemberId: MemberId = "0";

@@ -10,12 +10,12 @@ import { partition, uniq } from "es-toolkit";
 
 import { dropCommonDomain } from "#checker/analysis/logs/history/common-domain.ts";
 import type { MemberAlias } from "#checker/analysis/logs/history/history.ts";
-import type { MemberKey, MemberName } from "#checker/analysis/logs/history/identifiers.ts";
+import type { MemberKey, EtcdMemberName } from "#checker/analysis/logs/history/identifiers.ts";
 import { err, type Fallible } from "#traces/util/result.ts";
 import { inferMemberNameFromPath } from "./origin.ts";
 import type { LogRecord, MemberLogRecords } from "./record.ts";
 
-export type NamesByKey = ReadonlyMap<MemberKey, MemberName>;
+export type NamesByKey = ReadonlyMap<MemberKey, EtcdMemberName>;
 
 /**
  * Returns the name to display for each member. One for which no usable name is found has no entry.
@@ -49,9 +49,9 @@ export function assignMemberNames(
 }
 
 /** A member that is replaced passes its name to a new ID, which becomes "infra1 (4bc7141c11bf71da)". */
-function distinguishNames(entries: readonly (readonly [MemberKey, MemberName])[]): NamesByKey {
-  const names = new Map<MemberKey, MemberName>();
-  const taken = new Set<MemberName>();
+function distinguishNames(entries: readonly (readonly [MemberKey, EtcdMemberName])[]): NamesByKey {
+  const names = new Map<MemberKey, EtcdMemberName>();
+  const taken = new Set<EtcdMemberName>();
   for (const [id, name] of entries) {
     names.set(id, taken.has(name) ? `${name} (${id})` : name);
     taken.add(name);
@@ -67,7 +67,7 @@ function distinguishNames(entries: readonly (readonly [MemberKey, MemberName])[]
  *     initial cluster = infra1=http://10.0.0.1:2380,…
  *     added member 4bc7141c11bf71da [http://10.0.0.1:2380] to cluster …
  */
-function mapIdsToNames(records: readonly LogRecord[]): Map<MemberKey, MemberName> {
+function mapIdsToNames(records: readonly LogRecord[]): Map<MemberKey, EtcdMemberName> {
   const entries = records.flatMap(({ event }) =>
     event?.kind === "memberMap" ? event.entries : [],
   );
@@ -75,7 +75,7 @@ function mapIdsToNames(records: readonly LogRecord[]): Map<MemberKey, MemberName
     entries.filter((entry) => entry.kind === "nameAndUrl").map(({ url, name }) => [url, name]),
   );
 
-  const namesById = new Map<MemberKey, MemberName>();
+  const namesById = new Map<MemberKey, EtcdMemberName>();
   for (const entry of entries) {
     if (entry.kind === "nameAndUrl") continue;
     const name = entry.kind === "idAndName" ? entry.name : namesByUrl.get(entry.url);
@@ -88,7 +88,7 @@ function mapIdsToNames(records: readonly LogRecord[]): Map<MemberKey, MemberName
 type NameGuesser = (
   records: readonly LogRecord[],
   others: readonly MemberLogRecords[],
-) => MemberName | null;
+) => EtcdMemberName | null;
 
 /**
  * Applies one guesser to the members that have no name yet. If two members would get the same name, as
@@ -98,7 +98,7 @@ function guessMissingNames(
   memberLogs: readonly MemberLogRecords[],
   names: NamesByKey,
   guessName: NameGuesser,
-): { id: MemberKey; name: MemberName }[] {
+): { id: MemberKey; name: EtcdMemberName }[] {
   const unnamedIds = uniq(memberLogs.map(({ id }) => id)).filter((id) => !names.has(id));
   const guesses = unnamedIds.flatMap((id) => {
     const [own, others] = partition(memberLogs, (log) => log.id === id);
@@ -108,12 +108,14 @@ function guessMissingNames(
   });
 
   const allNames = [...names.values(), ...guesses.map(({ name }) => name)];
-  const isUnique = (name: MemberName) => allNames.indexOf(name) === allNames.lastIndexOf(name);
+  const isUnique = (name: EtcdMemberName) => allNames.indexOf(name) === allNames.lastIndexOf(name);
   return guesses.filter(({ name }) => isUnique(name));
 }
 
 /** Finds the member's name in lines such as `name = infra1` or `published {Name:infra1 …`. */
-export function findLoggedName(records: readonly Pick<LogRecord, "event">[]): MemberName | null {
+export function findLoggedName(
+  records: readonly Pick<LogRecord, "event">[],
+): EtcdMemberName | null {
   for (const { event } of records) {
     if (event?.kind === "name") return event.name;
   }
@@ -121,7 +123,7 @@ export function findLoggedName(records: readonly Pick<LogRecord, "event">[]): Me
 }
 
 /** Returns the host or container that most records are marked with, unless some name another. */
-function inferNameFromOrigin(records: readonly LogRecord[]): MemberName | null {
+function inferNameFromOrigin(records: readonly LogRecord[]): EtcdMemberName | null {
   const origins = records.flatMap(({ origin }) => origin ?? []);
   const [origin, ...conflicting] = uniq(origins);
   if (origin === undefined || conflicting.length > 0) return null;
@@ -135,7 +137,7 @@ const kubernetesLogPath = /[/\\](?:pods|containers)[/\\]/;
 function inferNameFromFile(
   records: readonly LogRecord[],
   others: readonly MemberLogRecords[],
-): MemberName | null {
+): EtcdMemberName | null {
   const path = records[0]?.location.file;
   if (path === undefined) return null;
 
@@ -151,7 +153,7 @@ function inferNameFromFile(
 const dropDirectories = (path: string): string => path.replace(/^.*[/\\]/s, "");
 
 /** Names come from untrusted logs. They are printed, and become keys of objects in a trace. */
-function isUsableName(name: MemberName): boolean {
+function isUsableName(name: EtcdMemberName): boolean {
   const isShortPrintableLine = /^[^\p{C}\p{Zl}\p{Zp}]{1,100}$/u.test(name);
   return isShortPrintableLine && !(name in Object.prototype);
 }
