@@ -21,14 +21,14 @@ import {
   faultDefinitions,
   listEnabledInjectedFaults,
   type InjectedFaultName,
-  type ObservedStep,
+  type ExecutedStep,
 } from "./faults.ts";
 import type { ScenarioDriver } from "./scenario-driver.ts";
 
 /** One fault on one member at one step. */
 export interface InjectionCase {
   readonly point: string;
-  /** The coverage key of the step (see `ObservedStep`). */
+  /** The coverage key of the step (see `ExecutedStep`). */
   readonly coverageKey: string;
   readonly fault: InjectedFaultName;
   readonly target: number;
@@ -149,7 +149,7 @@ export class FaultInjector {
     return driver.random.pick(this.#listCases(point, { ...step, ...effects, coverageKey: "" }));
   }
 
-  async #observe(step: PlannedStep, take: () => Promise<void>): Promise<ObservedStep> {
+  async #observe(step: PlannedStep, take: () => Promise<void>): Promise<ExecutedStep> {
     const { driver } = this;
     const { states, network, observations } = driver.run;
     const [before, sentBefore] = [states[step.member], network.sent.length];
@@ -171,7 +171,7 @@ export class FaultInjector {
    * Lists the cases at a step, unless the step only repeats an earlier one. While no member changes,
    * each round of heartbeats is like the last, and a fault there would have the same effect.
    */
-  #discoverCases(kind: string, count: number, step: ObservedStep): void {
+  #discoverCases(kind: string, count: number, step: ExecutedStep): void {
     let replyDepth = 0;
     for (let cause = step.message; cause !== undefined; cause = cause.answers) replyDepth += 1;
     const key = `${kind} ${replyDepth} ${step.hadEffect}`;
@@ -182,7 +182,7 @@ export class FaultInjector {
     else this.#stepsSinceChange.add(key);
   }
 
-  #listCases(point: string, step: ObservedStep): InjectionCase[] {
+  #listCases(point: string, step: ExecutedStep): InjectionCase[] {
     const { coverageKey } = step;
     const cases: InjectionCase[] = [];
     for (const fault of this.#faults)
@@ -227,7 +227,7 @@ export class FaultInjector {
    * While a fault delays work, each step of its target is a new case: the work could resume right
    * after it. The steps of other members commute with that, so they add no cases.
    */
-  async #countDelay({ member, hadEffect }: ObservedStep): Promise<void> {
+  async #countDelay({ member, hadEffect }: ExecutedStep): Promise<void> {
     const { driver, plannedCase } = this;
     if (!driver.hasInjectedFault || this.#hasReleased) return;
     const { fault, target } = plannedCase!;

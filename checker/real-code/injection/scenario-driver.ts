@@ -23,7 +23,7 @@ import type { Run } from "#checker/real-code/run/run.ts";
 import { evenChancePercent, type Random } from "#checker/core/random.ts";
 
 /** The connection from one member to another, in one direction. */
-export interface Link {
+export interface DirectedLink {
   readonly from: number;
   readonly to: number;
 }
@@ -31,7 +31,7 @@ export interface Link {
 /** What happens to the messages on a blocked link when it is healed. */
 type Outcome = "dropped" | "delayed";
 
-const keyOf = ({ from, to }: Link): number => from * (maxMembers + 1) + to;
+const keyOf = ({ from, to }: DirectedLink): number => from * (maxMembers + 1) + to;
 
 export class ScenarioDriver extends Nemesis {
   /** If set, this is called for each step. It must call `take` to let the step happen. */
@@ -108,13 +108,13 @@ export class ScenarioDriver extends Nemesis {
   }
 
   /** Once a link drops its messages, it keeps doing so until it is healed. */
-  blockLink(link: Link, outcome: Outcome): void {
+  blockLink(link: DirectedLink, outcome: Outcome): void {
     const drops = !this.isEnabled("late") || this.#blockedLinks.get(keyOf(link)) === "dropped";
     this.#blockedLinks.set(keyOf(link), drops ? "dropped" : outcome);
   }
 
   /** Lists the messages in flight on these links, except those that a link drops. */
-  listWaitingMessages(links: readonly Link[]): RunMessage[] {
+  listWaitingMessages(links: readonly DirectedLink[]): RunMessage[] {
     const keys = links.map(keyOf).filter((key) => this.#blockedLinks.get(key) !== "dropped");
     return this.run.network.inFlight.filter((message) => keys.includes(keyOf(message)));
   }
@@ -141,7 +141,7 @@ export class ScenarioDriver extends Nemesis {
   }
 
   /** Unblocks links, and delivers the messages that they have delayed. Returns whether any was blocked. */
-  async healLinks(links: readonly Link[]): Promise<boolean> {
+  async healLinks(links: readonly DirectedLink[]): Promise<boolean> {
     const blocked = links.filter((link) => this.#blockedLinks.has(keyOf(link)));
     const waiting = this.listWaitingMessages(blocked);
     await this.#unblock(blocked);
@@ -150,7 +150,7 @@ export class ScenarioDriver extends Nemesis {
     return blocked.length > 0;
   }
 
-  async #unblock(links: readonly Link[]): Promise<void> {
+  async #unblock(links: readonly DirectedLink[]): Promise<void> {
     const dropping = links.map(keyOf).filter((key) => this.#blockedLinks.get(key) === "dropped");
     const dropped = this.run.network.inFlight.filter(
       (message) => dropping.includes(keyOf(message)) && !this.#delayedMessages.includes(message),
@@ -159,7 +159,7 @@ export class ScenarioDriver extends Nemesis {
     await this.dropMessages(dropped);
   }
 
-  #listLinks(member: number): Link[] {
+  #listLinks(member: number): DirectedLink[] {
     return this.members
       .filter((peer) => peer !== member)
       .flatMap((peer) => [

@@ -17,21 +17,25 @@ const companions: Readonly<Record<string, readonly string[]>> = {
 
 const steps = selectBySuite({ fast: 20_000, slow: 20_000, extended: 60_000 });
 
+async function checkAdapter(command: readonly string[], seed: number): Promise<void> {
+  const { failures, statistics } = await searchCommand(command, { seed, steps });
+  expect(failures.map(({ run }) => run.violation!.message)).toStrictEqual([]);
+  expectActionsToSucceed(statistics);
+}
+
 slowTest("each action mostly succeeds on a mixture of designs", async (context) => {
-  const seed = getTestSeed(context);
-  expectActionsToSucceed(await searchCommand(textbookCommand(), { seed, steps }));
+  await checkAdapter(textbookCommand(), getTestSeed(context));
 });
 
 for (const design of [...designNames, "network=stream"]) {
   extendedTest(`each action mostly succeeds with ${design}`, async (context) => {
     const command = textbookCommand("plain", design, ...(companions[design] ?? []));
-    expectActionsToSucceed(await searchCommand(command, { seed: getTestSeed(context), steps }));
+    await checkAdapter(command, getTestSeed(context));
   });
 }
 
 extendedTest("each action mostly succeeds on the model's adapter", async (context) => {
-  const seed = getTestSeed(context);
-  expectActionsToSucceed(await searchCommand(modelCommand("etcd-3.6"), { seed, steps }));
+  await checkAdapter(modelCommand("etcd-3.6"), getTestSeed(context));
 });
 
 slowTest("the summary names an action that seldom succeeds, and no other", async () => {

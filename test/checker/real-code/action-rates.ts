@@ -2,7 +2,7 @@
 
 import { expect } from "vitest";
 
-import type { TestOutcome } from "#checker/real-code/search/search.ts";
+import type { Statistics } from "#checker/real-code/search/statistics.ts";
 
 /** With fewer attempts, a low success rate may be chance. */
 const minAttempts = 8;
@@ -15,10 +15,9 @@ const basicActions = [
   "a write that reaches all members",
 ];
 
-export function expectActionsToSucceed({ statistics, failures }: TestOutcome): void {
-  expect(failures.map(({ run }) => run.violation!.message)).toStrictEqual([]);
-  const measured = [...statistics.actions].filter(([, { attempts }]) => attempts >= minAttempts);
-  expect(measured.map(([name]) => name)).toEqual(expect.arrayContaining(basicActions));
+export function expectActionsToSucceed({ actions }: Statistics): void {
+  expect([...actions.keys()]).toEqual(expect.arrayContaining(basicActions));
+  const measured = [...actions].filter(([, { attempts }]) => attempts >= minAttempts);
   const unreliable = measured.filter(([, { attempts, successes }]) => 2 * successes <= attempts);
   expect(unreliable).toStrictEqual([]);
 }

@@ -203,7 +203,7 @@ for (const [bug, feature] of [
     const search = (...without: SearchOptions["without"]) =>
       searchCommand(textbookCommand("plain", bug), {
         seed: getTestSeed(context),
-        steps: 100_000,
+        steps: 300_000,
         without: ["random", ...without],
       });
     expect((await search()).failures).not.toStrictEqual([]);

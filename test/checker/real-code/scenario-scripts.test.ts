@@ -64,7 +64,7 @@ slowTest("a partitioned leader gets no tick and no message while it is replaced"
 
 slowTest.for([
   ["cut 3; write; heal; elect 3 with 2", "elect 3 with 2"],
-  ["cut 1>*; settle", "settle"],
+  ["cut *>*; settle", "settle"],
   ["heal 2", "heal 2"],
   ["deliver 1>2", "deliver 1>2"],
   ["finish 2", "finish 2"],

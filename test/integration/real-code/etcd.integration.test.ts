@@ -13,6 +13,7 @@ import { replayKnownRuns } from "#checker/real-code/replay/known-runs.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
 import type { TestReport } from "#checker/real-code/report/schema.ts";
 import { spawnQuorate } from "#test/support/processes.ts";
+import { expectActionsToSucceed } from "#test/checker/real-code/action-rates.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
 import { extendedTest, selectBySuite } from "#test/support/suite.ts";
 import { buildEtcdAdapter, buildPlantedAdapter, knownFolder } from "#test/tools/real-code/build.ts";
@@ -41,6 +42,7 @@ test("the released library shows no violation beside its known failures", async 
   expect(failures.map(({ run }) => run.violation!.message)).toStrictEqual([]);
   expect(Math.min(...Object.values(statistics.exercised))).toBeGreaterThan(10);
   expect(statistics.repeats.differing).toBe(0);
+  expectActionsToSucceed(statistics);
 });
 
 /** The known failures could hide another stale read. */

@@ -11,6 +11,7 @@ import { afterAll, expect } from "vitest";
 import { isConfirmed } from "#checker/verdict/real-code.ts";
 import type { AdapterResponse } from "#checker/real-code/protocol/schema.ts";
 import type { PropertyName } from "#checker/real-code/run/properties.ts";
+import { expectActionsToSucceed } from "#test/checker/real-code/action-rates.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
 import { extendedTest } from "#test/support/suite.ts";
 import type { openraftBugs } from "#test/tools/real-code/openraft-bugs.ts";
@@ -65,6 +66,7 @@ extendedTest("a short search of the library as released finds no violation", asy
   const { failures, statistics, sweep } = await searchCommand([build()], options);
   expect(failures.map(({ run }) => run.violation!.message)).toStrictEqual([]);
   expect(statistics.exercised.writes).toBeGreaterThan(100);
+  expectActionsToSucceed(statistics);
   // This library takes its time to compact a log, in which a member that lags must not catch up.
   expect(sweep!.scenarios.filter(({ moments }) => moments === 0)).toStrictEqual([]);
 });

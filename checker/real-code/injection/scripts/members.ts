@@ -1,9 +1,9 @@
 /** Translates the names in a script, such as "leader" or the link `*>1`, into member IDs. */
 
-import type { Link, ScenarioDriver } from "#checker/real-code/injection/scenario-driver.ts";
-import type { MemberName, ScriptLink } from "./scenario.ts";
+import type { DirectedLink, ScenarioDriver } from "#checker/real-code/injection/scenario-driver.ts";
+import type { ScriptMember, ScriptLink } from "./scenario.ts";
 
-export function resolveMember(driver: ScenarioDriver, name: MemberName): number {
+export function resolveMember(driver: ScenarioDriver, name: ScriptMember): number {
   const { voters } = driver.run.setup;
   switch (name) {
     case "leader":
@@ -19,8 +19,8 @@ export function resolveMember(driver: ScenarioDriver, name: MemberName): number 
   }
 }
 
-export function resolveLinks(driver: ScenarioDriver, link: ScriptLink): Link[] {
-  const resolveEnd = (name: MemberName | "*"): readonly number[] =>
+export function resolveLinks(driver: ScenarioDriver, link: ScriptLink): DirectedLink[] {
+  const resolveEnd = (name: ScriptMember | "*"): readonly number[] =>
     name === "*" ? driver.members : [resolveMember(driver, name)];
   return resolveEnd(link.from).flatMap((from) =>
     resolveEnd(link.to).flatMap((to) => (from === to ? [] : [{ from, to }])),

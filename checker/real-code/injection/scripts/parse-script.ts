@@ -19,7 +19,7 @@ import { toPlainLine } from "#traces/util/escape.ts";
 import { formatCountWithNoun } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { listFeatures, parseInstruction } from "./parse-step.ts";
-import type { InjectionScenario, Instruction, MemberName, ScriptStep } from "./scenario.ts";
+import type { InjectionScenario, Instruction, ScriptMember, ScriptStep } from "./scenario.ts";
 import { WordReader } from "./word-reader.ts";
 
 const defaultSizes = [3];
@@ -41,9 +41,9 @@ class ScriptParser {
   readonly #steps: ScriptStep[] = [];
   #separator: { readonly line: number; readonly setupLength: number } | undefined;
   /** The line on which each standby member is first named. */
-  readonly #standbyLines = new Map<MemberName, number>();
+  readonly #standbyLines = new Map<ScriptMember, number>();
   /** The latest membership change that names each member. */
-  readonly #lastChanges = new Map<MemberName, "add" | "addLearner" | "demote" | "remove">();
+  readonly #lastChanges = new Map<ScriptMember, "add" | "addLearner" | "demote" | "remove">();
 
   constructor(private readonly name: string) {}
 
@@ -111,7 +111,7 @@ class ScriptParser {
     this.#steps.push({ line, text: text.replaceAll(/\s+/g, " "), instruction, needs, isOptional });
   }
 
-  #checkMember(member: MemberName, line: number): void {
+  #checkMember(member: ScriptMember, line: number): void {
     const sizes = this.#sizes ?? defaultSizes;
     if (typeof member === "number" && member > sizes[0]!)
       this.#fail(
@@ -162,7 +162,7 @@ class ScriptParser {
 }
 
 /** Returns how many standby members a cluster needs for this member to exist. */
-function countStandby(member: MemberName): number {
+function countStandby(member: ScriptMember): number {
   if (member === "spare") return 1;
   return member === "spare2" ? 2 : 0;
 }

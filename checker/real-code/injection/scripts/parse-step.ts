@@ -10,7 +10,7 @@ import type { JobKind } from "#checker/real-code/protocol/schema.ts";
 import type { SearchFeature } from "#checker/real-code/random/features.ts";
 import { formatList } from "#traces/util/format.ts";
 import { suggestSimilarNames } from "#traces/util/suggest.ts";
-import { memberEvents, type Instruction, type MemberName } from "./scenario.ts";
+import { memberEvents, type Instruction, type ScriptMember } from "./scenario.ts";
 import type { WordReader } from "./word-reader.ts";
 
 type Verb = Exclude<Instruction["verb"], "race">;
@@ -75,7 +75,7 @@ export function parseInstruction(words: WordReader): Instruction {
 }
 
 function parseArguments(verb: Verb, words: WordReader): Instruction {
-  const readAt = (): MemberName | null => (words.accept("at") ? words.readMember() : null);
+  const readAt = (): ScriptMember | null => (words.accept("at") ? words.readMember() : null);
   const readWaits = (): boolean => !words.accept("&");
 
   switch (verb) {
@@ -124,7 +124,7 @@ function parseArguments(verb: Verb, words: WordReader): Instruction {
   }
 }
 
-function readVoters(words: WordReader): MemberName[] | null {
+function readVoters(words: WordReader): ScriptMember[] | null {
   if (!words.accept("with")) return null;
   const voters = [words.readMember()];
   while (!words.isAtEnd) voters.push(words.readMember());

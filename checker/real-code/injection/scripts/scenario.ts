@@ -46,12 +46,12 @@ export interface ScriptStep {
 
 /** "leader" is looked up when the step runs. "last" is the last initial voter. */
 export const memberAliases = ["leader", "last", "spare", "spare2"] as const;
-export type MemberName = number | (typeof memberAliases)[number];
+export type ScriptMember = number | (typeof memberAliases)[number];
 
 /** The messages from one member to another. "*" stands for every member. */
 export interface ScriptLink {
-  readonly from: MemberName | "*";
-  readonly to: MemberName | "*";
+  readonly from: ScriptMember | "*";
+  readonly to: ScriptMember | "*";
 }
 
 /** What `until` can wait for. */
@@ -68,8 +68,8 @@ export type MemberEvent = (typeof memberEvents)[number];
 
 /** A request of a client or an operator. Unless `&` follows it, the step `waits` for its success. */
 export type RequestInstruction = Readonly<
-  | { verb: "write" | "read" | "compact"; at: MemberName; waits: boolean }
-  | { verb: "transfer" | ChangeName; target: MemberName; at: MemberName; waits: boolean }
+  | { verb: "write" | "read" | "compact"; at: ScriptMember; waits: boolean }
+  | { verb: "transfer" | ChangeName; target: ScriptMember; at: ScriptMember; waits: boolean }
 >;
 
 /** The steps that no script can express. They are in races.ts, and only built-in scenarios have them. */
@@ -79,17 +79,17 @@ export type RaceName =
 export type Instruction =
   | RequestInstruction
   | Readonly<
-      | { verb: "elect"; member: MemberName; voters: MemberName[] | null; waits: boolean }
-      | { verb: "timeout" | "campaign"; member: MemberName }
-      | { verb: "restart" | "crash" | "tornRestart"; member: MemberName | "*" }
-      | { verb: "cut" | "hold"; place: MemberName | ScriptLink }
-      | { verb: "heal"; place: MemberName | ScriptLink | null }
+      | { verb: "elect"; member: ScriptMember; voters: ScriptMember[] | null; waits: boolean }
+      | { verb: "timeout" | "campaign"; member: ScriptMember }
+      | { verb: "restart" | "crash" | "tornRestart"; member: ScriptMember | "*" }
+      | { verb: "cut" | "hold"; place: ScriptMember | ScriptLink }
+      | { verb: "heal"; place: ScriptMember | ScriptLink | null }
       | { verb: "deliver"; link: ScriptLink | null; only: "oldest" | "newest" | null }
-      | { verb: "stall"; member: MemberName; kind: JobKind | null }
-      | { verb: "finish" | "fail"; member: MemberName; kind: JobKind | null }
-      | { verb: "sync"; member: MemberName | null }
-      | { verb: "tick"; ticks: number; at: MemberName | null }
-      | { verb: "until"; member: MemberName; event: MemberEvent }
+      | { verb: "stall"; member: ScriptMember; kind: JobKind | null }
+      | { verb: "finish" | "fail"; member: ScriptMember; kind: JobKind | null }
+      | { verb: "sync"; member: ScriptMember | null }
+      | { verb: "tick"; ticks: number; at: ScriptMember | null }
+      | { verb: "until"; member: ScriptMember; event: MemberEvent }
       | { verb: "settle" }
       | { verb: "race"; name: RaceName }
     >;

@@ -9,7 +9,7 @@
 import { toPlainLine } from "#traces/util/escape.ts";
 import { formatList, truncate } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
-import { memberAliases, type MemberName, type ScriptLink } from "./scenario.ts";
+import { memberAliases, type ScriptMember, type ScriptLink } from "./scenario.ts";
 
 /** These characters are words by themselves, so `hold 1>2` is the same as `hold 1 > 2`. */
 const wordPattern = /[&>*;:]|[^\s&>*;:]+/g;
@@ -17,7 +17,7 @@ const maxQuotedLength = 40;
 
 export class WordReader {
   /** Every member that was read so far. */
-  readonly members: MemberName[] = [];
+  readonly members: ScriptMember[] = [];
   /** How the current step is written. Errors end with it. */
   usage: string | undefined;
 
@@ -61,7 +61,7 @@ export class WordReader {
   }
 
   /** Accepts "n2" as well as "2", because that is how the output names members. */
-  readMember(): MemberName {
+  readMember(): ScriptMember {
     const word = this.next ?? "";
     const digits = /^n?([1-9]\d{0,5})$/.exec(word)?.[1];
     const member = digits ? Number(digits) : memberAliases.find((alias) => alias === word);
@@ -72,7 +72,7 @@ export class WordReader {
     return member;
   }
 
-  readMemberOrAll(): MemberName | "*" {
+  readMemberOrAll(): ScriptMember | "*" {
     return this.accept("*") ? "*" : this.readMember();
   }
 
@@ -84,7 +84,7 @@ export class WordReader {
     return { from, to };
   }
 
-  readMemberOrLink(): MemberName | ScriptLink {
+  readMemberOrLink(): ScriptMember | ScriptLink {
     const isLink = this.next === "*" || this.#words[this.#position + 1] === ">";
     return isLink ? this.readLink() : this.readMember();
   }

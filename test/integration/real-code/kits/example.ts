@@ -5,6 +5,7 @@ import { join } from "node:path";
 import { expect, test, type TestContext } from "vitest";
 
 import { isConfirmed } from "#checker/verdict/real-code.ts";
+import { expectActionsToSucceed } from "#test/checker/real-code/action-rates.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
 import { extendedTest, selectBySuite } from "#test/support/suite.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
@@ -36,6 +37,7 @@ export function testExample({ name, build, votesTwice, skipsRecoverySync }: Exam
     const { failures, statistics } = await search(context, steps);
     expect(failures.map(({ run }) => run.violation!.message)).toStrictEqual([]);
     expect(statistics.exercised.writes).toBeGreaterThan(20);
+    expectActionsToSucceed(statistics);
   });
 
   extendedTest.for([
