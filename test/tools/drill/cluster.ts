@@ -1,5 +1,5 @@
 /**
- * Starts and controls a cluster of three etcd servers. Other etcd servers on the machine are
+ * Starts and controls a cluster of etcd servers, by default of three. Other etcd servers on the machine are
  * unaffected, because the cluster signals only its child processes and keeps data and sockets in a
  * private temporary directory.
  */
@@ -62,26 +62,26 @@ export interface EtcdServerSettings {
 }
 
 /** The network that connects the members. */
-export interface PeerNetwork {
+export interface PeerNetwork<Name extends string = MemberName> {
   /** Returns the URL on which a member listens for peers, and the URL at which they reach it. */
-  readonly urlsOf: (member: MemberName) => { readonly listen: string; readonly peer: string };
+  readonly urlsOf: (member: Name) => { readonly listen: string; readonly peer: string };
   /** Wraps `command` so that it runs on the member's host. */
-  readonly commandOn: (member: MemberName, command: readonly string[]) => readonly string[];
+  readonly commandOn: (member: Name, command: readonly string[]) => readonly string[];
 }
 
 /** A line that a running server has logged. */
-export interface ObservedLine {
+export interface ObservedLine<Name extends string = MemberName> {
   /** The time in Unix milliseconds, as printed in the line or else when it was received. */
   readonly atMs: number;
-  readonly member: MemberName;
+  readonly member: Name;
   readonly text: string;
   /** The parsed line, or null if the Raft library did not log it. */
   readonly raft: ParsedRaftLine | null;
 }
 
 /** The names of a member's Unix sockets in the cluster's directory. etcd requires a port in them. */
-export const peerSocketName = (member: MemberName): string => `${member}:1`;
-const clientSocketName = (member: MemberName): string => `${member}:2`;
+export const peerSocketName = (member: string): string => `${member}:1`;
+const clientSocketName = (member: string): string => `${member}:2`;
 
 /**
  * A leader counts as stable once no election has been logged for this many election timeouts. A
@@ -101,33 +101,35 @@ const electionLineKinds: ReadonlySet<string> = new Set([
   "newRaft",
 ]);
 
-const isElectionLine = ({ raft }: ObservedLine): boolean =>
+const isElectionLine = ({ raft }: ObservedLine<string>): boolean =>
   raft !== null && electionLineKinds.has(raft.kind);
 
 /** The key that clients read and write, in the base64 encoding of etcd's JSON gateway. */
 const key = btoa("drill");
 
-export class EtcdCluster {
+export class EtcdCluster<Name extends string = MemberName> {
   readonly directory = join(tmpdir(), `quorate-drill-${randomUUID().slice(0, 8)}`);
   /** The lines that the members have logged so far, in order of arrival. */
-  readonly lines: ObservedLine[] = [];
+  readonly lines: ObservedLine<Name>[] = [];
   readonly settings: EtcdServerSettings;
-  private readonly network: PeerNetwork;
-  private readonly running = new Map<MemberName, ServerProcess>();
+  readonly members: readonly Name[];
+  private readonly network: PeerNetwork<Name>;
+  private readonly running = new Map<Name, ServerProcess>();
   private readonly removeDirectory = createSelfCleaningDirectory(this.directory);
 
   /** Creates the cluster's directory, without starting a server. */
-  constructor(settings: EtcdServerSettings, network: PeerNetwork) {
+  constructor(settings: EtcdServerSettings, network: PeerNetwork<NoInfer<Name>>, members: readonly string[] = memberNames) {
+    this.members = members as readonly Name[];
     this.settings = settings;
     this.network = network;
   }
 
-  logFileOf(member: MemberName): string {
+  logFileOf(member: Name): string {
     return join(this.directory, "logs", `${member}.log`);
   }
 
   /** Starts a server, with the cluster's settings unless `preVote` overrides that one. */
-  start(member: MemberName, preVote = this.settings.preVote): void {
+  start(member: Name, preVote = this.settings.preVote): void {
     // A killed server leaves its sockets behind, and etcd refuses to listen on them again.
     for (const socket of [peerSocketName(member), clientSocketName(member)])
       rmSync(join(this.directory, socket), { force: true });
@@ -141,7 +143,7 @@ export class EtcdCluster {
   }
 
   /** Sends SIGKILL and waits for the process to exit. */
-  async kill(member: MemberName): Promise<void> {
+  async kill(member: Name): Promise<void> {
     const server = this.running.get(member);
     this.running.delete(member);
     if (server === undefined || server.exitStatus() !== null) return;
@@ -149,14 +151,18 @@ export class EtcdCluster {
     await once(server.process, "close");
   }
 
+  pidOf(member: Name): number {
+    return this.running.get(member)!.process.pid!;
+  }
+
   /** Pauses or resumes a member with SIGSTOP or SIGCONT. */
-  setPaused(member: MemberName, isPaused: boolean): void {
+  setPaused(member: Name, isPaused: boolean): void {
     this.running.get(member)?.process.kill(isPaused ? "SIGSTOP" : "SIGCONT");
   }
 
   /** Kills every server. The log files are complete afterward. */
   async stop(): Promise<void> {
-    await Promise.all(memberNames.map((member) => this.kill(member)));
+    await Promise.all(this.members.map((member) => this.kill(member)));
   }
 
   /** Kills every server and removes the directory. */
@@ -166,7 +172,7 @@ export class EtcdCluster {
   }
 
   /** Writes the key through a member. Returns whether the write was acknowledged in time. */
-  async write(member: MemberName, value: string, timeoutMs: number): Promise<boolean> {
+  async write(member: Name, value: string, timeoutMs: number): Promise<boolean> {
     // Before 3.4, the v3 gateway fails on a Unix socket.
     const [method, path, body] = isOlderThanEtcd34(this.settings.binary)
       ? ["PUT", `/v2/keys/drill?value=${value}`, ""]
@@ -179,7 +185,7 @@ export class EtcdCluster {
    *
    * @returns The value, "" if the key does not exist, or null if the read fails or times out.
    */
-  async read(member: MemberName, timeoutMs: number): Promise<string | null> {
+  async read(member: Name, timeoutMs: number): Promise<string | null> {
     const range = { method: "POST", path: "/v3/kv/range", body: JSON.stringify({ key }) };
     const response = await this.sendRequest(member, range, timeoutMs);
     if (response === null) return null;
@@ -209,19 +215,19 @@ export class EtcdCluster {
   }
 
   /** Waits until there is a leader and no election has been logged for two election timeouts. */
-  waitForStableLeader(): Promise<MemberName> {
-    const isLeader = (name: MemberName): boolean =>
+  waitForStableLeader(): Promise<Name> {
+    const isLeader = (name: Name): boolean =>
       this.lines.findLast((line) => line.member === name && isElectionLine(line))?.raft?.kind ===
       "becameLeader";
     return this.waitFor("a stable leader", () => {
       const latest = this.lines.findLast(isElectionLine);
       const isQuiet =
         latest !== undefined && Date.now() - latest.atMs > quietTimeouts * this.settings.electionMs;
-      return isQuiet ? memberNames.find(isLeader) : undefined;
+      return isQuiet ? this.members.find(isLeader) : undefined;
     });
   }
 
-  private recordLine(member: MemberName, text: string): void {
+  private recordLine(member: Name, text: string): void {
     appendFileSync(this.logFileOf(member), `${text}\n`);
     for (const message of extractLogMessages(text)) {
       const wrappers = "wrappers" in message ? message.wrappers : [];
@@ -234,7 +240,7 @@ export class EtcdCluster {
     }
   }
 
-  private buildServerArguments(member: MemberName, preVote: boolean): readonly string[] {
+  private buildServerArguments(member: Name, preVote: boolean): readonly string[] {
     const { binary, heartbeatMs, electionMs, tickAdvance, logger } = this.settings;
     const { urlsOf } = this.network;
     const clientUrl = `unix://${clientSocketName(member)}`;
@@ -245,7 +251,7 @@ export class EtcdCluster {
       `--initial-advertise-peer-urls=${urlsOf(member).peer}`,
       `--listen-client-urls=${clientUrl}`,
       `--advertise-client-urls=${clientUrl}`,
-      `--initial-cluster=${memberNames.map((name) => `${name}=${urlsOf(name).peer}`).join()}`,
+      `--initial-cluster=${this.members.map((name) => `${name}=${urlsOf(name).peer}`).join()}`,
       `--initial-cluster-token=${this.directory}`,
       `--heartbeat-interval=${heartbeatMs}`,
       `--election-timeout=${electionMs}`,
@@ -262,7 +268,7 @@ export class EtcdCluster {
 
   /** Sends a client request. Returns the response's body, or null if it fails or times out. */
   private sendRequest(
-    member: MemberName,
+    member: Name,
     { method, path, body }: { method: string; path: string; body: string },
     timeoutMs: number,
   ): Promise<string | null> {

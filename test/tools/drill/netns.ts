@@ -11,6 +11,8 @@ import { execFile, spawn, type ChildProcess } from "node:child_process";
 
 export interface NamespaceNetwork {
   readonly addressOf: (member: string) => string;
+  /** Returns the ID of a process in the member's namespace. */
+  readonly pidOf: (member: string) => number;
   /** Wraps `command` so that it runs on the member's host. */
   readonly commandOn: (member: string, command: readonly string[]) => readonly string[];
   /**
@@ -101,6 +103,7 @@ async function createHosts(
   await Promise.all(names.map((member) => createHost(member, "up")));
   return {
     addressOf,
+    pidOf,
     commandOnBridge: (command) => [...nsenterPrefix(bridge), ...command],
     setInterfaceUp: (member, isUp) =>
       run([inNamespace(member, `ip link set eth0 ${isUp ? "up" : "down"}`)]),
