@@ -39,6 +39,8 @@ export interface Confirmation extends Pick<Trace, "claim" | "reason"> {
   readonly isViolation: boolean;
   /** Whether too few voters are running or connected. `reason` then has the numbers. */
   readonly lacksQuorum?: true;
+  /** Whether `reason` names the stall of a leader as the cause. */
+  readonly namesStall?: true;
   readonly obligation?: Obligation;
   /** If present, the claim stands only once a search has shown that no draw ends the violation. */
   readonly randomCollisions?: RandomCollisions;

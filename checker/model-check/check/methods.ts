@@ -36,6 +36,8 @@ import {
   termByTermProofInScenario,
 } from "#checker/model-check/methods/proofs/any-network/term-by-term-proof.ts";
 import { anyStateProof } from "#checker/model-check/methods/proofs/any-state/any-state-proof.ts";
+import { leaderStallProof } from "#checker/model-check/methods/proofs/leader-stall/leader-stall-proof.ts";
+import { findStallingLeader } from "#checker/model-check/methods/proofs/leader-stall/two-member-model.ts";
 import { roundBoundProof } from "#checker/model-check/methods/proofs/round-bound/round-bound-proof.ts";
 import { untimedFeatures } from "#checker/model-check/methods/proofs/untimed/model.ts";
 import { untimedProof } from "#checker/model-check/methods/proofs/untimed/untimed-proof.ts";
@@ -70,7 +72,7 @@ export function selectMethods(problem: AnyProblem, options: ProgressOptions = {}
   const { scope } = problem;
   switch (scope.kind) {
     case "scenario":
-      return listForScenario({ ...problem, scope }, options);
+      return [...listForStall(problem, options), ...listForScenario({ ...problem, scope }, options)];
     case "anyNetwork":
       return listForAnyNetwork(scope);
     case "anyState":
@@ -105,6 +107,10 @@ export function explainLackOfMethod(
     return "liveness needs a bound on the delay and on the clock skew; give one, or add --property safety";
   return null;
 }
+
+/** A healthy cluster whose leader at most stalls needs only a search of two members, unless it is to be drawn. */
+const listForStall = ({ setup }: Problem, { foldsStates }: ProgressOptions): Method[] =>
+  foldsStates !== true && findStallingLeader(setup) !== null ? [leaderStallProof] : [];
 
 /** plan.ts gives each kind of property a task of its own, except those that join-tasks.ts joins. */
 function listForScenario(

@@ -52,7 +52,8 @@ export const roundSearch: Method<ClusterInvariant> = {
 
     const { claim, reason } = findViolations(cluster, path, properties)[0]!;
     const trace = recordSteps({ ...setup, claim, reason }, cluster, path.steps);
-    const violation = explainRounds(reason, path, cluster);
+    // Several pre-votes can precede the first round, but they are no split vote.
+    const violation = property.bound!.max === 0 ? reason : explainRounds(reason, path, cluster);
     return {
       findings: [{ ...claimViolation(property, trace), violation }],
       searches: [{ states: walker.steps, stopReason: null }],
