@@ -11,6 +11,7 @@ const synonyms: readonly (readonly [guess: RegExp, ...names: string[]])[] = [
   [/^(election)?timeout$/, "electionTimeout", "electionTick"],
   [/^(heartbeat(interval|ms)?|tick(ms)?)$/, "heartbeatInterval", "tickMs"],
   [/^(faults|failures|crash(es)?|partitions|events|steps|actions|schedule)$/, "budgets"],
+  [/^(latenc(y|ies)|rtts?|delays?)$/, "roundTrips"],
   [/^(raft|(raft)?paper|basic|vanilla)$/, "raft-basic"],
   [/^(reboot|restart|incident)$/, "restarts", "rejoin"],
   [/^(base|from)$/, "extends"],

@@ -72,7 +72,10 @@ export function selectMethods(problem: AnyProblem, options: ProgressOptions = {}
   const { scope } = problem;
   switch (scope.kind) {
     case "scenario":
-      return [...listForStall(problem, options), ...listForScenario({ ...problem, scope }, options)];
+      return [
+        ...listForStall(problem, options),
+        ...listForScenario({ ...problem, scope }, options),
+      ];
     case "anyNetwork":
       return listForAnyNetwork(scope);
     case "anyState":

@@ -114,7 +114,8 @@ export const builtInScenarios: readonly Scenario[] = [
     steps: ["learner", "promote", "remove"],
   }),
   defineScenario("replace-dead-member", {
-    description: "mn-1 is permanently down and is replaced by mn-3, which may never start.",
+    description:
+      "A voter is permanently down and is replaced by a new member, which may never start. At the default size, these are mn-1 and mn-3.",
     members: 4,
     electionTick: 3,
     budgets: zeroFaultBudgets,

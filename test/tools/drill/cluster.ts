@@ -118,7 +118,11 @@ export class EtcdCluster<Name extends string = MemberName> {
   private readonly removeDirectory = createSelfCleaningDirectory(this.directory);
 
   /** Creates the cluster's directory, without starting a server. */
-  constructor(settings: EtcdServerSettings, network: PeerNetwork<NoInfer<Name>>, members: readonly string[] = memberNames) {
+  constructor(
+    settings: EtcdServerSettings,
+    network: PeerNetwork<NoInfer<Name>>,
+    members: readonly string[] = memberNames,
+  ) {
     this.members = members as readonly Name[];
     this.settings = settings;
     this.network = network;

@@ -4,6 +4,7 @@
  *
  *     NAME.json.gz         a trace. If it needs a module, that is NAME.mjs.gz
  *     NAME.scenario.json   a scenario file
+ *     NAME.timeline.json   a scenario file with zones and a timeline
  *     NAME.variant.json    a variant file
  *     NAME.links.json.gz   links into the page of `quorate play`, with the steps that each showed
  */
@@ -17,6 +18,7 @@ import { expect, test, type TestContext } from "vitest";
 
 import { parseTrace, replay, type ScenarioFile, type VariantFile } from "#checker/api.ts";
 import { buildModel, resolveVariant } from "#checker/model-check/options/setup.ts";
+import { readTimelineCases } from "#checker/model-check/options/timeline/read-timeline.ts";
 import { cutBranch, openBranch } from "#checker/model-check/playground/branch.ts";
 import { followLink, linkParameter } from "#checker/model-check/playground/moves.ts";
 import { presentBranch } from "#checker/model-check/playground/record.ts";
@@ -47,7 +49,7 @@ function unpackModule(traceName: string, context: TestContext): string | undefin
 }
 
 test("a test opens every file of the archive", () => {
-  const others = [".mjs.gz", ".scenario.json", ".variant.json", ".links.json.gz"];
+  const others = [".mjs.gz", ".scenario.json", ".timeline.json", ".variant.json", ".links.json.gz"];
   expect([...traceNames, ...others.flatMap(listFiles)].sort()).toEqual(names.toSorted());
 });
 
@@ -89,6 +91,26 @@ test.for(listFiles(".scenario.json"))(
     expect(scenario.steps ?? []).toHaveLength(file.changes?.length ?? 0);
   },
 );
+
+test("the stored timeline has its zones, round trips and faults", () => {
+  expect(listFiles(".timeline.json")).toHaveLength(1);
+  const cases = readTimelineCases({ scenario: join(archive, listFiles(".timeline.json")[0]!) });
+  expect(cases).toHaveLength(4);
+  expect(cases[3]!.timeline).toMatchObject({
+    zones: [[1, 2], [3, 4], [5]],
+    firstLeaders: [1, 2],
+    writesPerSecond: 50,
+    faults: [
+      { kind: "pause", target: "leader", atMs: 0, forMs: 800 },
+      { kind: "stallDisk", target: "follower", atMs: 5000, forMs: 1500 },
+      { kind: "transfer", target: [3, 4], atMs: 10_000 },
+      { kind: "crash", target: [1], atMs: 15_000, forMs: 60_000 },
+      { kind: "partition", links: { to: "leader-zone", oneWay: true }, forMs: 10_000 },
+      { kind: "slow", links: { from: [5] }, atMs: 120_000, roundTripMs: 600 },
+    ],
+  });
+  expect(cases[3]!.timeline.roundTripsMs[0]).toEqual([0, 1, 50, 50, 90]);
+});
 
 test.for(listFiles(".variant.json"))("the variant %s has its name and rules", (name) => {
   const file = JSON.parse(readStored(name)) as VariantFile;

@@ -1,7 +1,5 @@
 /**
- * Puts the simulations of a timeline into words and a table, for the terminal and for the HTML report:
- *
- *     A disk stall at the leader for 800 ms changed the leader only with an election timeout of 500 ms.
+ * Arranges the simulations of a timeline as a table, for the terminal and for the HTML report:
  *
  *     election   leader         time without commits
  *     timeout    changes        mean                  99th percentile
@@ -9,34 +7,26 @@
  *     1 s        0% (0-0.4)     0.80 s (0.80-0.80)    0.8 s (0.8-0.8)
  */
 
-import { compact, isEqual, mapValues, pickBy, uniq, upperFirst } from "es-toolkit";
+import { compact, uniq } from "es-toolkit";
 
-import type { Estimate, RecoveryTimeEstimate } from "#checker/core/findings/recovery-estimate.ts";
-import type { Result, Row } from "#checker/model-check/check/result.ts";
-import { buildAskedSetup } from "#checker/model-check/check/suite/searches.ts";
-import { planTimeline } from "#checker/model-check/check/suite/timeline-search.ts";
-import { resolveScenario } from "#checker/model-check/options/setup.ts";
+import type { Estimate } from "#checker/core/findings/recovery-estimate.ts";
+import type { Row } from "#checker/model-check/check/result.ts";
 import {
   describeRoundTrips,
   formatExactDuration,
-  type Timeline,
 } from "#checker/model-check/options/timeline/timeline.ts";
 import { formatDuration, formatList, formatWithThousandsSeparators } from "#traces/util/format.ts";
-import { formatChanceWithInterval, formatPercentDigits } from "./estimate.ts";
-
-type OutageEstimate = RecoveryTimeEstimate & Required<Pick<RecoveryTimeEstimate, "timeline">>;
-
-/** One row of the table. */
-interface Simulation {
-  /** The settings of the row, by the title of their column. */
-  readonly settings: Readonly<Record<string, string>>;
-  readonly timeline: Timeline;
-  /** It is undefined if the simulation was stopped before it had enough runs. */
-  readonly estimate: OutageEstimate | undefined;
-  readonly results: readonly Result[];
-}
-
-type Estimated = Simulation & { readonly estimate: OutageEstimate };
+import { formatChanceWithInterval } from "./estimate.ts";
+import { describeTimeline, stateOutageFinding } from "./outage-headline.ts";
+import {
+  findShared,
+  listSharedFaults,
+  listVariedSettings,
+  timeoutTitle,
+  toSimulatedRow,
+  type EstimatedRow,
+  type SimulatedRow,
+} from "./outage-rows.ts";
 
 export interface OutageReport {
   /** The main finding, or null if a row is not a complete estimate. The check's verdict then says why. */
@@ -52,9 +42,9 @@ export interface OutageReport {
 
 /** Returns null unless all that the check has done is to simulate timelines. */
 export function buildOutageReport(rows: readonly Row[]): OutageReport | null {
-  const simulations = compact(rows.map(toSimulation));
+  const simulations = compact(rows.map(toSimulatedRow));
   if (simulations.length < rows.length) return null;
-  const estimated = simulations.filter((each): each is Estimated => each.estimate !== undefined);
+  const estimated = simulations.filter((each): each is EstimatedRow => each.estimate !== undefined);
   if (estimated.length === 0) return null;
 
   const varied = listVariedSettings(simulations);
@@ -64,53 +54,17 @@ export function buildOutageReport(rows: readonly Row[]): OutageReport | null {
     results.every(({ verdict }) => verdict === "estimated"),
   );
   return {
-    headline: isComplete ? stateFinding(estimated, varied) : null,
+    headline: isComplete ? stateOutageFinding(estimated, varied) : null,
     titles: [...shown.map(splitTitle), ...columns.map(({ title }) => title)],
     settingCount: shown.length,
     cells: simulations.map((simulation) => [
       ...shown.map((title) => simulation.settings[title] ?? "-"),
-      ...columns.map(({ format }) => (simulation.estimate ? format(simulation as Estimated) : "-")),
+      ...columns.map(({ format }) =>
+        simulation.estimate ? format(simulation as EstimatedRow) : "-",
+      ),
     ]),
     remarks: listRemarks(estimated, varied),
   };
-}
-
-const timeoutTitle = "election timeout";
-
-function toSimulation({ question: request, results }: Row): Simulation | null {
-  const searched = results.filter(({ search }) => search.kind !== "wholeCheck");
-  const isOnlySimulated = searched.every(({ property }) => property.startsWith("RecoveryTime"));
-  if (searched.length === 0 || !isOnlySimulated) return null;
-  const { timeline } = planTimeline(request) ?? {};
-  if (timeline === undefined) return null;
-
-  const { members, tickMs, electionTick } = buildAskedSetup(request).scenario;
-  const { scenario = "rejoin", latency, set, pauseTicks } = request.options;
-  const settings = {
-    variant: request.variant.name,
-    scenario: resolveScenario(scenario).name,
-    members,
-    stall: pauseTicks && formatExactDuration(timeline.faults[0]!.forMs!),
-    ...request.timeline?.choices,
-    set: set?.join(),
-    latency: latency === undefined ? undefined : formatExactDuration(latency),
-    "heartbeat interval": formatExactDuration(tickMs),
-    [timeoutTitle]: formatExactDuration(electionTick * tickMs),
-  };
-  return {
-    settings: mapValues(
-      pickBy(settings, (value) => value !== undefined),
-      String,
-    ) as Simulation["settings"],
-    timeline,
-    estimate: searched.find(({ recovery }) => recovery?.timeline)?.recovery as OutageEstimate,
-    results: searched,
-  };
-}
-
-function listVariedSettings(simulations: readonly Simulation[]): string[] {
-  const titles = uniq(simulations.flatMap(({ settings }) => Object.keys(settings)));
-  return titles.filter((title) => uniq(simulations.map((each) => each.settings[title])).length > 1);
 }
 
 /** Keeps a column narrow: "election timeout" and "timeline[1].crash" each take two lines. */
@@ -123,11 +77,11 @@ function splitTitle(title: string): [string, string] {
 
 interface ResultColumn {
   readonly title: readonly [string, string];
-  readonly format: (simulation: Estimated) => string;
+  readonly format: (simulation: EstimatedRow) => string;
 }
 
-function listResultColumns(simulations: readonly Estimated[]): ResultColumn[] {
-  const listTails = ({ results }: Simulation) =>
+function listResultColumns(simulations: readonly EstimatedRow[]): ResultColumn[] {
+  const listTails = ({ results }: SimulatedRow) =>
     results.flatMap(({ recovery }) => recovery?.atLeast ?? []);
   const tailColumns = uniq(simulations.flatMap(listTails).map(({ ms }) => ms)).map(
     (ms): ResultColumn => ({
@@ -149,13 +103,13 @@ function listResultColumns(simulations: readonly Estimated[]): ResultColumn[] {
   ];
 }
 
-function formatMean({ estimate: { meanMs, unrecovered } }: Estimated): string {
+function formatMean({ estimate: { meanMs, unrecovered } }: EstimatedRow): string {
   if (meanMs !== null) return formatSecondsWithInterval(meanMs, 2);
   if (unrecovered.value === 1) return "no recovery";
   return `no recovery in ${formatChanceWithInterval(unrecovered)}`;
 }
 
-function formatPercentile({ estimate: { p99Ms, unrecovered } }: Estimated): string {
+function formatPercentile({ estimate: { p99Ms, unrecovered } }: EstimatedRow): string {
   if (p99Ms !== null) return formatSecondsWithInterval(p99Ms, 1);
   return unrecovered.value > 0 ? "-" : "too few runs";
 }
@@ -165,77 +119,9 @@ function formatSecondsWithInterval({ value, low, high }: Estimate, digits: numbe
   return `${format(value)} s (${format(low)}-${format(high)})`;
 }
 
-// The headline
-
-function stateFinding(simulations: readonly Estimated[], varied: readonly string[]): string {
-  const subject = upperFirst(describeTimeline(simulations));
-  const stuck = simulations.filter(({ estimate }) => estimate.unrecovered.value > 0);
-  if (stuck.length > 0) {
-    const share = formatRange(
-      stuck,
-      ({ unrecovered }) => `${formatPercentDigits(unrecovered.value)}%`,
-    );
-    const rows = stuck.length === simulations.length ? "" : nameRows(stuck, simulations, varied);
-    return `${subject} left the cluster without a stable leader in ${share} of the simulated runs${rows}.`;
-  }
-
-  const changed = simulations.filter(({ estimate }) => estimate.timeline.leaderChange.value > 0);
-  const meanTime = formatRange(
-    simulations,
-    ({ meanMs }) => `${(meanMs!.value / 1000).toFixed(2)} s`,
-  );
-  const hasOutage = simulations.some(({ estimate }) => estimate.meanMs!.value > 0);
-  const outage = hasOutage
-    ? `Commits stopped for ${meanTime} on average.`
-    : "Commits never stopped.";
-  if (changed.length === 0) return `${subject} changed the leader in no simulated run. ${outage}`;
-
-  const share = formatRange(
-    changed,
-    ({ timeline }) => `${formatPercentDigits(timeline.leaderChange.value)}%`,
-  );
-  if (changed.length === simulations.length)
-    return `${subject} changed the leader in ${share} of the simulated runs. ${outage}`;
-  return `${subject} changed the leader in ${share} of the simulated runs${nameRows(changed, simulations, varied)}, and otherwise in none. ${outage}`;
-}
-
-/** Returns the one fault that all rows share, or else a phrase that names the scenario. */
-function describeTimeline(simulations: readonly Simulation[]): string {
-  const faults = findShared(simulations, ({ timeline }) =>
-    timeline.faults.map((each) => each.description),
-  );
-  if (faults?.length === 1 && simulations[0]!.timeline.faults[0]!.atMs === 0) return faults[0]!;
-  const names = uniq(simulations.map(({ settings }) => settings["scenario"]!));
-  return `the ${names.length === 1 ? "scenario" : "scenarios"} ${formatList(names)}`;
-}
-
-/** Returns " with election timeout = 500 ms" if one setting selects these rows, or else ", in 2 of the 6 rows". */
-function nameRows(
-  selected: readonly Simulation[],
-  all: readonly Simulation[],
-  varied: readonly string[],
-): string {
-  for (const title of varied) {
-    const values = uniq(selected.map(({ settings }) => settings[title] ?? "-"));
-    const matching = all.filter(({ settings }) => values.includes(settings[title] ?? "-"));
-    if (matching.length === selected.length) return ` with ${title} = ${formatList(values, "or")}`;
-  }
-  return `, in ${selected.length} of the ${all.length} rows`;
-}
-
-/** Returns the smallest and the largest of some numbers with a unit, as in "20% to 100%". */
-function formatRange(
-  simulations: readonly Estimated[],
-  format: (estimate: OutageEstimate) => string,
-): string {
-  const texts = simulations.map(({ estimate }) => format(estimate));
-  const sorted = texts.toSorted((a, b) => Number.parseFloat(a) - Number.parseFloat(b));
-  return uniq([sorted[0], sorted.at(-1)]).join(" to ");
-}
-
 // The remarks
 
-function listRemarks(simulations: readonly Estimated[], varied: readonly string[]): string[] {
+function listRemarks(simulations: readonly EstimatedRow[], varied: readonly string[]): string[] {
   const counts = simulations.map(({ estimate }) => estimate.timeline.runs);
   const runs = uniq([Math.min(...counts), Math.max(...counts)]).map(formatWithThousandsSeparators);
   const perRow = simulations.length > 1 ? " per row" : "";
@@ -255,7 +141,7 @@ function listRemarks(simulations: readonly Estimated[], varied: readonly string[
 }
 
 /** Returns a sentence such as "etcd-3.6, 5 members in 3 zones, round trips of 1 ms to 70 ms, …". */
-function describeCluster(simulations: readonly Simulation[], varied: readonly string[]): string {
+function describeCluster(simulations: readonly SimulatedRow[], varied: readonly string[]): string {
   const { settings } = simulations[0]!;
   const getShared = (title: string) => (varied.includes(title) ? undefined : settings[title]);
   const zones = findShared(simulations, ({ timeline }) => timeline.zones.length);
@@ -273,19 +159,8 @@ function describeCluster(simulations: readonly Simulation[], varied: readonly st
 }
 
 /** Lists the faults that all rows share, unless the headline has named the only one. */
-function describeFaults(simulations: readonly Simulation[]): string | null {
-  const faults = findShared(simulations, ({ timeline }) =>
-    timeline.faults.map((each) => each.description),
-  );
+function describeFaults(simulations: readonly SimulatedRow[]): string | null {
+  const faults = listSharedFaults(simulations);
   if (faults === undefined || describeTimeline(simulations) === faults[0]) return null;
   return `Faults: ${faults.join("; ") || "none"}.`;
-}
-
-/** Returns the value that all rows have, or undefined if they differ. */
-function findShared<Value>(
-  simulations: readonly Simulation[],
-  getValue: (simulation: Simulation) => Value,
-): Value | undefined {
-  const [first, ...others] = simulations.map(getValue);
-  return others.every((value) => isEqual(value, first)) ? first : undefined;
 }

@@ -7,7 +7,7 @@
  * unbiased, and spends more of the work on the slow runs.
  */
 
-import { range, sumBy } from "es-toolkit";
+import { range, sumBy, uniq } from "es-toolkit";
 
 import { LimitReachedError, type Limits } from "#checker/core/explore/limits.ts";
 import { weaken } from "#checker/core/findings/finding.ts";
@@ -17,14 +17,18 @@ import type { SearchStatistics } from "#checker/core/findings/search-statistics.
 import type { RecoveryTimeProperty } from "#checker/core/properties/properties.ts";
 import { Random } from "#checker/core/random.ts";
 import type { LatencyScope } from "#checker/model-check/methods/scopes.ts";
-import type { NodeId } from "#model/raft/ids.ts";
 import { pickDefined } from "#traces/util/pick-defined.ts";
-import { computeLatencyRange, Simulator, type SimulatedRun } from "./simulator.ts";
+import {
+  computeLatencyRange,
+  Simulator,
+  type LeftOutMember,
+  type SimulatedRun,
+} from "./simulator.ts";
 import { isRarelyReached, minBatches, summarizeBatches, type Sample } from "./statistics.ts";
 
 interface EndedRun extends Sample {
   /** A member that knew of no leader although one was stable, if there was such a member. */
-  readonly leftOut: NodeId | null;
+  readonly leftOut: LeftOutMember | null;
 }
 
 /** A run that has no stable leader after this many election timeouts is given up. */
@@ -53,10 +57,11 @@ export const recoverySimulation: Method<RecoveryTimeProperty, LatencyScope> = {
       ...summarizeBatches(batches, simulator.tickMs, durationsMs),
     };
     const doubts = listDoubts(sampled, simulator);
+    const notes = describeUnlinkedMembers(sampled, simulator);
     const findings = properties.map((property) => {
       const atLeast = estimate.atLeast.filter(({ ms }) => ms === property.atLeastMs).slice(0, 1);
       const own = { ...estimate, atLeast };
-      return weaken({ property, verdict: "estimated", estimate: own }, doubts);
+      return weaken({ property, verdict: "estimated", estimate: own, notes }, doubts);
     });
     return { findings, searches };
   },
@@ -76,10 +81,23 @@ function listDoubts({ batches, stopReason }: SampledBatches, simulator: Simulato
   if (count > 0) doubts.push({ kind: "unrecoveredRuns", count, runs: samples.length, horizonMs });
 
   // A leader that ignores a rejoining member is stable after 0 s, which would look like the best result.
-  const leftOut = samples.find((sample) => sample.leftOut !== null)?.leftOut ?? null;
-  if (leftOut !== null)
-    doubts.push({ kind: "leftOutMember", member: simulator.cluster.members[leftOut - 1]!.name });
+  const ignored = samples.find(({ leftOut }) => leftOut?.hasLinkToLeader)?.leftOut;
+  if (ignored)
+    doubts.push({ kind: "leftOutMember", member: simulator.cluster.members[ignored.id - 1]!.name });
   return doubts;
+}
+
+/** No version of Raft can tell a member about a leader to which it has no link, so that is only worth a note. */
+function describeUnlinkedMembers({ batches }: SampledBatches, { cluster }: Simulator): string[] {
+  const names = batches
+    .flat()
+    .flatMap(({ leftOut }) =>
+      leftOut?.hasLinkToLeader === false ? cluster.members[leftOut.id - 1]!.name : [],
+    );
+  return uniq(names).map(
+    (name) =>
+      `${name} was left without a leader in simulated runs, because its link to the stable leader is broken. The time covers only the other members`,
+  );
 }
 
 // The number and size of the batches
@@ -189,6 +207,6 @@ function getSplitThreshold(splitsSoFar: number, awaitsRareDuration: boolean): nu
   return splitsSoFar < 20 && awaitsRareDuration ? 1 / 32 : 0;
 }
 
-function toSample(run: SimulatedRun, ms: number, weight: number, leftOut: NodeId | null) {
+function toSample(run: SimulatedRun, ms: number, weight: number, leftOut: LeftOutMember | null) {
   return { ms, weight, campaigns: run.campaignsUntilElection, stepDowns: run.stepDowns, leftOut };
 }

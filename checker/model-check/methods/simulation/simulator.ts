@@ -12,6 +12,7 @@
 import { withoutStateSpaceReductions } from "#checker/core/exhaustive/reductions.ts";
 import { ProofFailure } from "#checker/core/findings/method.ts";
 import {
+  areLinked,
   hasLeaderWithQuorum,
   listLeadersWithQuorum,
   listReachableMembers,
@@ -47,6 +48,11 @@ export const computeLatencyRange = (meanMs: number): LatencyRange => [
   meanMs / 2,
   Number((1.5 * meanMs).toPrecision(12)),
 ];
+
+export interface LeftOutMember {
+  readonly id: NodeId;
+  readonly hasLinkToLeader: boolean;
+}
 
 /** What all runs of one simulation share. */
 export class Simulator {
@@ -157,14 +163,17 @@ export class SimulatedRun extends TimedRun<SimulatedStep> {
   }
 
   /**
-   * Returns a member that can reach a leader with a quorum, directly or through others, and yet knows of no
-   * leader. A stable leader does not rule that out: it may ignore a member whose term is higher than its own.
+   * Returns a member that knows of no leader, although it can reach one with a quorum, directly or through
+   * others. A stable leader does not rule that out: it may ignore a member whose term is higher than its own.
    */
-  findLeftOutMember(): NodeId | null {
+  findLeftOutMember(): LeftOutMember | null {
     if (this.members.every(({ up, node }) => !up || knowsLeader(node))) return null;
-    const leaders = listLeadersWithQuorum(this.members, this.simulator.quorum);
-    const reachable = leaders.flatMap((leader) => listReachableMembers(leader, this.members));
-    return reachable.find(({ node }) => !knowsLeader(node))?.node.id ?? null;
+    const leftOut = listLeadersWithQuorum(this.members, this.simulator.quorum).flatMap((leader) =>
+      listReachableMembers(leader, this.members)
+        .filter(({ node }) => !knowsLeader(node))
+        .map((member) => ({ id: member.node.id, hasLinkToLeader: areLinked(leader, member) })),
+    );
+    return leftOut.find(({ hasLinkToLeader }) => hasLinkToLeader) ?? leftOut[0] ?? null;
   }
 
   protected override apply(action: MemberAction): SimulatedStep | null {

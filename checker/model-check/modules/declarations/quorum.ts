@@ -65,13 +65,16 @@ export function findQuorumProblem(quorum: unknown): string | null {
   return null;
 }
 
+const allVotersProblem =
+  "expected true, because these are all voters. Membership changes can leave any number of voters, even with --members, " +
+  'so derive the sizes from voters.length, as in ids.length >= (purpose === "commit" ? Math.min(2, voters.length) : Math.max(1, voters.length - 1))';
+
 function findAnswerProblem(ask: (query: Query) => unknown, query: Query): string | null {
   const { ids, voters } = query;
   const isQuorum = ask(query);
   if (typeof isQuorum !== "boolean")
     return `expected true or false, got ${formatValueForError(isQuorum)}`;
-  if (!isQuorum)
-    return ids.length === voters.length ? "expected true, because these are all voters" : null;
+  if (!isQuorum) return ids.length === voters.length ? allVotersProblem : null;
   if (ids.length === 0) return "expected false, because a quorum needs a member";
 
   for (const added of voters) {

@@ -74,7 +74,11 @@ export async function compareZonesWithModel(options: ZoneDrillOptions) {
   const cases: DrillCase[] = [];
   for (const scenario of scenarios) cases.push(await predict(variant, scenario));
 
-  const drill = { ...options, settings, deadlineMs: Date.now() + 1000 * (options.maxSeconds ?? Infinity) };
+  const drill = {
+    ...options,
+    settings,
+    deadlineMs: Date.now() + 1000 * (options.maxSeconds ?? Infinity),
+  };
   await measure(cases, options.trials, drill);
   if (options.repeatsMisses) await measure(cases.filter(missesTarget), 2 * options.trials, drill);
 

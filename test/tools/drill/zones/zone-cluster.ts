@@ -39,7 +39,11 @@ export class ZoneCluster {
       const url = `http://10.1.0.${names.indexOf(name) + 1}:2380`;
       return { listen: url, peer: url };
     };
-    const servers = new EtcdCluster<string>(settings, { urlsOf, commandOn: network.commandOn }, names);
+    const servers = new EtcdCluster<string>(
+      settings,
+      { urlsOf, commandOn: network.commandOn },
+      names,
+    );
     for (const name of names) servers.start(name);
     return new ZoneCluster(servers, network, router);
   }

@@ -22,7 +22,10 @@ export const leaderStallProof: Method = {
   async run({ setup, properties }, limits) {
     const leader = findStallingLeader(setup);
     if (leader === null)
-      throw new ProofFailure("it covers only a healthy cluster whose leader stalls", "inapplicable");
+      throw new ProofFailure(
+        "it covers only a healthy cluster whose leader stalls",
+        "inapplicable",
+      );
 
     const { states, disruption } = await searchPair(setup, leader, limits);
     const searches = [{ states, stopReason: null }];

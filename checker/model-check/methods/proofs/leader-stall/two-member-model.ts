@@ -82,8 +82,9 @@ export async function searchPair(
     const path = violation.path();
     const disruption = path.slice(1).map((state, i) => {
       const key = clusterStateKey(state);
-      return listEnabledSteps(cluster, path[i]!).find(({ after }) => clusterStateKey(after) === key)!
-        .action;
+      return listEnabledSteps(cluster, path[i]!).find(
+        ({ after }) => clusterStateKey(after) === key,
+      )!.action;
     });
     return { states, disruption };
   }

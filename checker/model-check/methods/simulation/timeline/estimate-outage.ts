@@ -30,7 +30,7 @@ const batchCount = 20;
 const minRuns = 40;
 const maxRuns = 1000;
 /** An estimate stops adding runs after this much work, which takes about a second. */
-const maxCost = 1_200_000;
+const maxCost = 1_000_000;
 
 export const timelineSimulation: Method<RecoveryTimeProperty, TimelineScope> = {
   name: "simulation",
@@ -41,7 +41,7 @@ export const timelineSimulation: Method<RecoveryTimeProperty, TimelineScope> = {
     const simulator = new TimelineSimulator(setup, scope.timeline);
     const { outcomes, stopReason } = await sampleRuns(simulator, scope, limits);
 
-    const { steps, panic } = simulator.steps;
+    const { steps, panic } = simulator.shared;
     const searches = [{ states: steps, stopReason, ...(panic !== null && { panic }) }];
     if (outcomes.length < minRuns) return { findings: [], searches };
 
@@ -75,7 +75,7 @@ async function sampleRuns(
 
   for (const runSeed of simulator.generateSeeds(seed)) {
     if (!needsMoreRuns()) break;
-    const stopReason = await limits.poll(simulator.steps.graph.size);
+    const stopReason = await limits.poll(simulator.shared.graph.size);
     if (stopReason !== null)
       return { outcomes: outcomes.slice(outcomes.length % batchCount), stopReason };
     outcomes.push(simulator.simulate(runSeed));
@@ -88,7 +88,7 @@ function summarizeOutcomes(
   simulator: TimelineSimulator,
   { atLeastMs }: RecoveryTimeProperty,
 ): RecoveryTimeEstimate {
-  const { tickMs, timeoutMs } = simulator.steps;
+  const { tickMs, timeoutMs } = simulator.shared;
   const runs = outcomes.length;
   const batches = range(batchCount).map((batch) =>
     outcomes

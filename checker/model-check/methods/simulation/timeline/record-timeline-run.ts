@@ -41,7 +41,7 @@ export function recordTimelineRun(
   run.run();
 
   // A run may go on for long after its last change, only to make sure that it was the last.
-  const { tickMs, timeoutMs } = simulator.steps;
+  const { tickMs, timeoutMs } = simulator.shared;
   const endMs = run.lastChangeMs + (outcome.ms === Infinity ? 4 * timeoutMs : 2 * tickMs);
   const steps = allSteps.filter(({ timeMs }) => timeMs <= endMs);
 

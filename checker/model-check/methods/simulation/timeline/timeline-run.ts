@@ -150,18 +150,22 @@ export class TimelineRun {
   }
 
   /**
-   * Schedules the last write before a fault begins, and the last one before it ends. The first resets the
-   * followers' timers, and the second leaves a member that was away with a stale log. Further writes would
-   * add little to that, but each new log index multiplies the states that the simulator has to compute.
+   * Schedules the three writes that matter for a fault. The last one before it resets the followers' timers.
+   * The first one during it starts TCP's retransmissions. The last one before its end leaves a member that
+   * was away with a stale log. Further writes would add little, but each new log index multiplies the
+   * states that the simulator has to compute.
    */
   #scheduleWrites({ atMs, forMs }: TimedFault, writesPerSecond: number): void {
     if (writesPerSecond === 0) return;
-    for (const timeMs of forMs === undefined ? [atMs] : [atMs, atMs + forMs]) {
-      // The gaps between independent writes have an exponential distribution.
-      const gapMs = (-1000 * Math.log(1 - this.simulator.drawFraction())) / writesPerSecond;
-      const writeMs = this.startMs + timeMs - gapMs;
-      if (writeMs >= 0) this.#schedule(writeMs, () => this.#injector.write());
-    }
+    // The gaps between independent writes have an exponential distribution.
+    const drawGapMs = () => (-1000 * Math.log(1 - this.simulator.drawFraction())) / writesPerSecond;
+    const beginMs = this.startMs + atMs;
+    const offsetsMs = [-drawGapMs()];
+    if (forMs !== undefined)
+      offsetsMs.push(...[drawGapMs(), forMs - drawGapMs()].filter((ms) => ms > 0 && ms < forMs));
+
+    for (const offsetMs of offsetsMs)
+      if (beginMs + offsetMs >= 0) this.#schedule(beginMs + offsetMs, () => this.#injector.write());
   }
 
   #updateAvailability(): void {

@@ -26,11 +26,11 @@ interface InitialCluster {
 }
 
 /** Computing a new state of a member takes about as long as following this many cached steps. */
-const stepsPerNewState = 100;
+const stepsPerNewState = 200;
 
 export class TimelineSimulator {
-  /** The cache of steps that all runs share. */
-  readonly steps: Simulator;
+  /** The model and the cache of its steps, which all runs share. */
+  readonly shared: Simulator;
   readonly #initialClusters: readonly InitialCluster[];
   #random = new Random(0);
   /** The ticks of all runs. They take time even if no member is running. */
@@ -41,8 +41,8 @@ export class TimelineSimulator {
     readonly timeline: Timeline,
   ) {
     // The latency comes from the timeline's network instead.
-    this.steps = new Simulator(setup, [0, 0], () => this.#random.drawFraction());
-    const { cluster, graph } = this.steps;
+    this.shared = new Simulator(setup, [0, 0], () => this.#random.drawFraction());
+    const { cluster, graph } = this.shared;
     const setups = timeline.firstLeaders?.map((leader) => withLeader(setup, leader)) ?? [setup];
     this.#initialClusters = setups.map((each) => {
       const { localStates } = createInitialState(cluster.rules, each.scenario, each.searchConfig);
@@ -52,7 +52,7 @@ export class TimelineSimulator {
 
   /** The work that all runs have done, in units of one cached step. */
   get cost(): number {
-    return this.steps.steps + this.#ticks + stepsPerNewState * this.steps.graph.size;
+    return this.shared.steps + this.#ticks + stepsPerNewState * this.shared.graph.size;
   }
 
   /** Generates the seeds of the runs from the user's seed. */
@@ -81,7 +81,7 @@ export class TimelineSimulator {
   createRun(seed: number): { run: TimelineRun; setup: ModelSetup } {
     this.#random = new Random(seed);
     const { setup, states } = this.#random.pick(this.#initialClusters);
-    return { run: new TimelineRun(this.steps, states, this.timeline), setup };
+    return { run: new TimelineRun(this.shared, states, this.timeline), setup };
   }
 }
 

@@ -19,7 +19,14 @@ const noElection = findInvariant("ElectionRounds:0")!;
 const variants = selectBySuite({
   fast: [],
   slow: ["etcd-3.1.4", "etcd-3.6"],
-  extended: ["etcd-3.1.4", "etcd-3.4", "etcd-3.4+prevote", "etcd-3.6", "etcd-3.6+no-check-quorum", "etcd-3.7"],
+  extended: [
+    "etcd-3.1.4",
+    "etcd-3.4",
+    "etcd-3.4+prevote",
+    "etcd-3.6",
+    "etcd-3.6+no-check-quorum",
+    "etcd-3.7",
+  ],
 });
 const networks: ModelOptions[] = [
   { members: 3 },
@@ -28,7 +35,12 @@ const networks: ModelOptions[] = [
   ...selectBySuite<ModelOptions[]>({
     fast: [],
     slow: [],
-    extended: [{ members: 5 }, { members: 3, delay: 1 }, { members: 3, skew: 2 }, { members: 3, partitions: 2 }],
+    extended: [
+      { members: 5 },
+      { members: 3, delay: 1 },
+      { members: 3, skew: 2 },
+      { members: 3, partitions: 2 },
+    ],
   }),
 ];
 
@@ -37,10 +49,16 @@ slowTest.for(cartesianProduct(variants, networks))(
   async ([variant, network]) => {
     const verdicts = [];
     for (const pauseTicks of [1, 2, 3, 4]) {
-      const setup = buildModel(variant, { scenario: "leader-stalls", electionTick: 5, pauseTicks, ...network });
+      const setup = buildModel(variant, {
+        scenario: "leader-stalls",
+        electionTick: 5,
+        pauseTicks,
+        ...network,
+      });
       const problem = { scope: { kind: "scenario" }, setup, properties: [noElection] };
       const [exact] = (await invariantSearch.run(problem, new Limits())).findings;
-      const [reduced] = (await checkModel(problem, new Limits(), { methods: [leaderStallProof] })).conclusions;
+      const [reduced] = (await checkModel(problem, new Limits(), { methods: [leaderStallProof] }))
+        .conclusions;
       expect(reduced!.finding.verdict, `a stall of ${pauseTicks} ticks`).toBe(exact!.verdict);
       verdicts.push(exact!.verdict);
       if (exact!.verdict === "violated") break;
@@ -58,19 +76,38 @@ test.for<[string, string, ModelOptions]>([
   ["a member's own timeout", "etcd-3.6", { set: ["mn-0.election-tick=5"] }],
   ["a follower that is down", "etcd-3.6", { set: ["mn-0.condition=down"] }],
   ["a broken link", "etcd-3.6", { broken: ["mn-0--sn-2"] }],
-  ["a leader that is isolated", "etcd-3.6", { scenario: "leader-crash", crashes: 0, restarts: 0, proposals: 0, partitions: 1 }],
+  [
+    "a leader that is isolated",
+    "etcd-3.6",
+    { scenario: "leader-crash", crashes: 0, restarts: 0, proposals: 0, partitions: 1 },
+  ],
   ["a follower that rejoins", "etcd-3.6", { scenario: "rejoin" }],
   ["a custom variant", "checker/examples/variants/keep-timer.variant.ts", {}],
 ])("the pair is not used with %s", ([, variant, options]) => {
   expect(findStallingLeader(buildModel("etcd-3.6", { scenario: "leader-stalls" }))).toBe(3);
-  expect(findStallingLeader(buildModel(variant, { scenario: "leader-stalls", ...options }))).toBeNull();
+  expect(
+    findStallingLeader(buildModel(variant, { scenario: "leader-stalls", ...options })),
+  ).toBeNull();
 });
 
-slowTest.for([5, 7])("a check finds the longest harmless stall of %i members, and blames a longer one", async (members) => {
-  const checkStall = (pauseTicks: number) =>
-    runPlan(
-      planFor("etcd-3.6", { scenario: "leader-stalls", members, delay: 1, pauseTicks, properties: [noElection.name] }),
+slowTest.for([5, 7])(
+  "a check finds the longest harmless stall of %i members, and blames a longer one",
+  async (members) => {
+    const checkStall = (pauseTicks: number) =>
+      runPlan(
+        planFor("etcd-3.6", {
+          scenario: "leader-stalls",
+          members,
+          delay: 1,
+          pauseTicks,
+          properties: [noElection.name],
+        }),
+      );
+    expect((await checkStall(6)).results).toMatchObject([
+      { verdict: "holds", method: "leader-stall" },
+    ]);
+    expect((await checkStall(7)).culprit!.reason).toContain(
+      "because the leader sn-2 stalled for 0.7 s",
     );
-  expect((await checkStall(6)).results).toMatchObject([{ verdict: "holds", method: "leader-stall" }]);
-  expect((await checkStall(7)).culprit!.reason).toContain("because the leader sn-2 stalled for 0.7 s");
-});
+  },
+);

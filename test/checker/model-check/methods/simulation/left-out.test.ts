@@ -23,7 +23,7 @@ slowTest("a recovery time is unknown if the stable leader leaves a member out", 
 slowTest("a check names a member that has no leader because of one broken link", async () => {
   const plan = planFor("etcd-3.4+prevote", { broken: ["mn-1--sn-2"] });
   const row = await runPlan(scaleSamples(selectTasks(plan, "simulation"), 0.05));
-  expect(row.results).toMatchObject([{ verdict: "not checked" }]);
+  expect(row.results).toMatchObject([{ verdict: "estimated" }]);
   expect(listNotes(row).join()).toContain("mn-1 was left without a leader");
 });
 
