@@ -1,10 +1,13 @@
 /**
- * For each move of the random runs and each fault of the sweep, a bug that fewer runs show without it. A move
- * that is a single command has no row, since each command that an adapter lists must be given.
+ * Names, for each feature of the search, a bug that the search finds less often without that feature.
  *
- * Each half of the search is measured alone, since the other would often find the bug first. A bug is one of
- * planted-bugs.ts or openraft-bugs.ts, or else a switch of the textbook Raft. The counts are small, so compare
- * several seeds.
+ * Every feature costs steps, so each must show that it helps. For example, the benchmark searches for the
+ * bug "stale-vote" with and without "random/staleVotes", and compares the numbers of failing runs. Those
+ * numbers are small, so compare several seeds. The benchmark runs random simulation and systematic fault
+ * injection ("sweep") separately, because one would often find the bug before the other.
+ *
+ * A bug is a key of planted-bugs.ts or openraft-bugs.ts, or else a switch of the textbook Raft. A feature
+ * that is a single command has no row, since the search must send every command that an adapter lists.
  */
 
 import type { SearchFeature } from "#checker/real-code/random/features.ts";

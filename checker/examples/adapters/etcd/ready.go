@@ -89,14 +89,24 @@ func (m *member) write(ready raft.Ready, then func()) {
 	m.host.Submit(job, func(error) {
 		m.disk.completeWrite()
 		if ready.Snapshot != nil {
-			m.installSnapshot(ready.Snapshot)
+			m.installInOrder(ready.Snapshot)
 		}
 		then()
 		m.handleReadies()
 	})
 }
 
-func (m *member) installSnapshot(snapshot *pb.Snapshot) {
+// installInOrder installs a snapshot after the entries that the library has handed us earlier. The
+// snapshot contains them, but the library requires a call of ApplyConfChange for each membership change.
+func (m *member) installInOrder(snapshot *pb.Snapshot) {
+	if m.stateMachineJobs == 0 {
+		m.install(snapshot)
+	} else {
+		m.submitToStateMachine(Job{Kind: JobKindApply, Note: "a snapshot"}, func() { m.install(snapshot) })
+	}
+}
+
+func (m *member) install(snapshot *pb.Snapshot) {
 	m.state = restoreStateMachine(snapshot)
 	m.libraryMembers = m.state.members
 	// The library should now have the snapshot's membership, but we ask it, in order to notice if it
@@ -107,21 +117,27 @@ func (m *member) installSnapshot(snapshot *pb.Snapshot) {
 }
 
 func (m *member) apply(entries []*pb.Entry, then func()) {
-	job := Job{Kind: JobKindApply, Queue: "state machine", Note: Note("entries", len(entries))}
+	job := Job{Kind: JobKindApply, Note: Note("entries", len(entries))}
 	if m.on["applies-late"] {
 		job.Ticks = Pick(0, 0, 0, 1, 1, 2, 2*electionTick)
 	}
-	m.host.Submit(job, func(error) {
+	m.submitToStateMachine(job, func() {
 		for _, entry := range entries {
-			// A snapshot that was installed while this job was pending already contains its entries.
-			if entry.GetIndex() > m.state.index {
-				m.applyEntry(entry)
-			}
+			m.applyEntry(entry)
 		}
 		if m.on["machine-on-disk"] {
 			m.disk.saveStateMachine(m.state)
 		}
 		then()
+	})
+}
+
+func (m *member) submitToStateMachine(job Job, effect func()) {
+	job.Queue = "state machine"
+	m.stateMachineJobs++
+	m.host.Submit(job, func(error) {
+		m.stateMachineJobs--
+		effect()
 		m.handleReadies()
 	})
 }
