@@ -32,7 +32,7 @@ test("the released library shows no violation beside its known failures", async 
   const files = readSavedFiles([knownFolder]).files.filter((file) => "saved" in file);
   const options = { command: [adapter], maxCallMs: 3_600_000, limits: new Limits(), skip: [] };
   const { known } = await replayKnownRuns(files, options);
-  expect(known.map(({ signature }) => signature.tags.length)).toStrictEqual([1, 1]);
+  expect(known.map(({ signature }) => signature.tags.length)).toStrictEqual([1, 1, 1]);
 
   const { failures, statistics } = await searchCommand([adapter], {
     seed: getTestSeed(context),
@@ -45,8 +45,8 @@ test("the released library shows no violation beside its known failures", async 
   expectActionsToSucceed(statistics);
 });
 
-/** The known failures could hide another stale read. */
-extendedTest("with its stale reads mended, the library shows no violation", async (context) => {
+/** The known failures could hide another bug. */
+extendedTest("with its open bugs fixed, the library shows no violation", async (context) => {
   const options = { seed: getTestSeed(context), steps: 1_000_000 };
   const { failures } = await searchCommand([planted], options);
   expect(failures.map(({ run }) => run.violation!.message)).toStrictEqual([]);
@@ -61,6 +61,15 @@ test.for([
   expect(await replay(adapter, {})).toBe(1);
   expect(await replay(planted, { BUG: `${name}-${commit}` })).toBe(1);
   expect(await replay(planted, { BUG: "" })).toBe(0);
+});
+
+test("the adapter reaches etcd#11510, which the planted adapter avoids unless it is on", async () => {
+  const run = join(knownFolder, "change-applied-after-snapshot.json");
+  const replay = (program: string, BUG: string) =>
+    spawnQuorate(["replay", run, "--", program], { BUG }).ended;
+  expect(await replay(adapter, "")).toBe(1);
+  expect(await replay(planted, "change-applied-after-snapshot-11510")).toBe(1);
+  expect(await replay(planted, "")).not.toBe(1);
 });
 
 test("a follower that returns deposes the leader only without PreVote", async (context) => {

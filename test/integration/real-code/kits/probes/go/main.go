@@ -54,7 +54,10 @@ func main() {
 
 func start(host *Host[string]) Member[string] {
 	if os.Getenv("SHARES_TIMER") != "" {
-		globalTimer().Reset(time.Hour)
+		select {
+		case <-globalTimer().C:
+		case <-time.After(0):
+		}
 	}
 	p := &probe{host: host, started: time.Now()}
 	p.files = [2]File[string, uint64]{OpenFile[uint64](host, "first"), OpenFile[uint64](host, "second")}
