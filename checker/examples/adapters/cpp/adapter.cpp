@@ -5,13 +5,12 @@
 //     cmake -B build && cmake --build build
 //     npx quorate test -- build/adapter
 
-#include <format>
-
 #include "kit.hpp"
 #include "raft.h"
 
 namespace {
 
+using std::to_string;
 using Host = quorate::Host<raft_message>;
 
 /// A copy of the library's state. We append each one to a file, so its last record is the current
@@ -25,9 +24,9 @@ struct SavedState {
 /// Adds the type and the note that the report of a failure shows.
 quorate::Message<raft_message> label(const raft_message& message) {
   constexpr std::array types{"RequestVote", "VoteReply", "AppendEntries", "AppendReply"};
-  auto note = std::format("term {}", message.term);
-  if (message.type != RAFT_VOTE_REPLY) note += std::format(", index {}", message.index);
-  if (message.type == RAFT_APPEND) note += std::format(", entries {}", message.entry_count);
+  auto note = "term " + to_string(message.term);
+  if (message.type != RAFT_VOTE_REPLY) note += ", index " + to_string(message.index);
+  if (message.type == RAFT_APPEND) note += ", entries " + to_string(message.entry_count);
   if (message.type == RAFT_VOTE_REPLY || message.type == RAFT_APPEND_REPLY) {
     note += message.success ? ", accepted" : ", rejected";
   }
@@ -38,11 +37,12 @@ class Member final : public quorate::Member<raft_message> {
  public:
   Member(Host& host, const quorate::Setup& setup)
       : host_(host), file_(host.open_file<SavedState>("state")) {
+    std::uint64_t max_entries = RAFT_MAX_ENTRIES_PER_APPEND;
+    if (setup.options.contains("small-appends")) max_entries = 1;
     raft_config config{
         .id = host.id(),
         .voter_count = setup.voters.size(),
-        .max_entries_per_append =
-            setup.options.contains("small-appends") ? 1u : RAFT_MAX_ENTRIES_PER_APPEND,
+        .max_entries_per_append = max_entries,
         .context = this,
         .save = [](void* self, const raft_state* state) { of(self).save(*state); },
         .send = [](void* self, const raft_message* message) { of(self).send(*message); },
@@ -86,7 +86,7 @@ class Member final : public quorate::Member<raft_message> {
 
   void save(const raft_state& state) {
     file_.append({state.term, state.voted_for, {state.log, state.log + state.last_index}});
-    auto note = std::format("term {}, last index {}", state.term, state.last_index);
+    auto note = "term " + to_string(state.term) + ", last index " + to_string(state.last_index);
     file_.sync(note, [this](bool) { raft_saved(node_); });
   }
 

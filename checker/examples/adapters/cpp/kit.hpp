@@ -1122,6 +1122,13 @@ inline std::string shorten_function_name(std::string name) {
   return name.empty() ? "?" : name;
 }
 
+inline bool is_in_runtime_library(const std::stacktrace_entry& frame) {
+  Dl_info info;
+  if (!dladdr(reinterpret_cast<void*>(frame.native_handle()), &info)) return false;
+  std::string_view path = info.dli_fname;
+  return path.contains("/libc.so") || path.contains("/libstdc++.") || path.contains("/libgcc_s.");
+}
+
 /// Omits the frames of the kit and the standard library. Also omits directories, since the text is
 /// saved in files that other people get.
 inline std::string format_stack() {
@@ -1130,8 +1137,8 @@ inline std::string format_stack() {
   for (const auto& frame : std::stacktrace::current(0, 64)) {
     auto path = frame.source_file();
     auto file = path.substr(path.rfind('/') + 1);
-    if (file.empty() || file == "kit.hpp" || path.contains("/c++/") || path.contains("libstdc++"))
-      continue;
+    bool is_standard = path.contains("/c++/") || is_in_runtime_library(frame);
+    if (file.empty() || file == "kit.hpp" || is_standard) continue;
     text += "\n    at " + shorten_function_name(frame.description()) + " (" + file + ":" +
             std::to_string(frame.source_line()) + ")";
   }

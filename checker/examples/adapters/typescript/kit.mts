@@ -585,8 +585,10 @@ function simulateTimers(): void {
   }
 
   simulate(timerPromises, "setTimeout", sleep);
-  simulate(timerPromises, "setImmediate", (clock, value: unknown) =>
-    new Promise((resolve) => setImmediate(clock, resolve, value)),
+  simulate(
+    timerPromises,
+    "setImmediate",
+    (clock, value: unknown) => new Promise((resolve) => setImmediate(clock, resolve, value)),
   );
   simulate(AbortSignal, "timeout", (clock, ms: number) => {
     const controller = new AbortController();

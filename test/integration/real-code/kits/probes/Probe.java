@@ -47,13 +47,17 @@ final class Probe implements Kit.Member<String> {
   private volatile boolean hasEscaped;
 
   static void main(String[] args) throws Exception {
-    Thread.ofPlatform().daemon().name("outsider").start(unchecked(() -> OUTSIDE_TASKS.take().run()));
+    Thread.ofPlatform()
+        .daemon()
+        .name("outsider")
+        .start(unchecked(() -> OUTSIDE_TASKS.take().run()));
 
     var hello = new Hello();
     hello.electionTicks = 8;
     hello.network = Network.ONCE;
     hello.ops =
-        List.of(Op.READ, Op.TRANSFER, Op.STALL, Op.FINISH, Op.FAIL, Op.CRASH, Op.TORN_RESTART, Op.JOIN);
+        List.of(
+            Op.READ, Op.TRANSFER, Op.STALL, Op.FINISH, Op.FAIL, Op.CRASH, Op.TORN_RESTART, Op.JOIN);
     var settings = new Kit.Settings(hello, Duration.ofMillis(TICK_MS));
     Kit.<String>serve(args, settings.withOptions("tiny").withRequestTicks(3), _ -> Probe::new);
   }
@@ -96,10 +100,23 @@ final class Probe implements Kit.Member<String> {
   private void act(int action) throws Exception {
     switch (action) {
       case 1 -> System.out.println("printed");
-      case 2 -> new Thread(() -> { assert false : "one\ntwo"; }).start();
-      case 3 -> new Thread(() -> { throw new IllegalStateException("disk is slow"); }).start();
+      case 2 ->
+          new Thread(
+                  () -> {
+                    assert false : "one\ntwo";
+                  })
+              .start();
+      case 3 ->
+          new Thread(
+                  () -> {
+                    throw new IllegalStateException("disk is slow");
+                  })
+              .start();
       case 4 -> {
-        OUTSIDE_TASKS.add(() -> { host.ack(1); hasEscaped = true; });
+        OUTSIDE_TASKS.add(() -> {
+          host.ack(1);
+          hasEscaped = true;
+        });
         while (!hasEscaped) Thread.onSpinWait();
       }
       case 5 -> {
@@ -118,7 +135,13 @@ final class Probe implements Kit.Member<String> {
       case 9 -> new IllegalStateException("disk is slow").printStackTrace();
       case 10 -> LoggerFactory.getLogger("probe").error("disk {} {}", "is", "slow");
       case 11 -> System.getLogger("probe").log(System.Logger.Level.ERROR, "disk is slow");
-      case 12 -> STATIC_POOL.schedule(() -> { throw new Exception("disk is slow"); }, 0, MILLISECONDS);
+      case 12 ->
+          STATIC_POOL.schedule(
+              () -> {
+                throw new Exception("disk is slow");
+              },
+              0,
+              MILLISECONDS);
       case 13 -> System.exit(3);
       case 14 -> holdMemory();
       default -> throw new IllegalArgumentException("no action " + action);
@@ -130,7 +153,13 @@ final class Probe implements Kit.Member<String> {
     ballast = new byte[4 << 20];
     new Timer().schedule(toTimerTask(() -> result = ballast.length), 1_000_000);
     for (int i = 0; i < 2; i++) {
-      new Thread(unchecked(() -> { synchronized (ballast) { new CountDownLatch(1).await(); } })).start();
+      new Thread(
+              unchecked(() -> {
+                synchronized (ballast) {
+                  new CountDownLatch(1).await();
+                }
+              }))
+          .start();
     }
   }
 
@@ -152,7 +181,8 @@ final class Probe implements Kit.Member<String> {
         twice.await();
       }
       case 5 -> {
-        new Timer().schedule(toTimerTask(done::countDown), new Date(new Date().getTime() + WAIT_MS));
+        new Timer()
+            .schedule(toTimerTask(done::countDown), new Date(new Date().getTime() + WAIT_MS));
         done.await();
       }
       case 6 -> CompletableFuture.runAsync(unchecked(() -> Thread.sleep(WAIT_MS))).join();
@@ -199,7 +229,8 @@ final class Probe implements Kit.Member<String> {
       }
     }
     var state = new State();
-    state.applied = Stream.concat(files.get(0).read().stream(), files.get(1).read().stream()).toList();
+    state.applied =
+        Stream.concat(files.get(0).read().stream(), files.get(1).read().stream()).toList();
     state.leader = false;
     state.term = (System.nanoTime() - startNanos) / 1000;
     state.commit = beats;

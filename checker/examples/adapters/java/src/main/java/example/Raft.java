@@ -19,7 +19,8 @@ import java.util.concurrent.ThreadLocalRandom;
 /**
  * A small Raft with threads, blocking calls and blocking writes, as in Figure 2 of the paper. It
  * stands in for your library, and knows nothing of quorate: it creates its own thread pools, and
- * draws its own random timeouts. Its monitor guards the whole state, even while that is being saved.
+ * draws its own random timeouts. Its monitor guards the whole state, even while that is being
+ * saved.
  */
 final class Raft {
   static final int HEARTBEAT_MS = 50;

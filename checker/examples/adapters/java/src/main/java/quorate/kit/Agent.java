@@ -9,8 +9,8 @@ import java.util.Set;
 import java.util.jar.JarFile;
 
 /**
- * Puts an unchanged library on the kit's threads and clock. Java runs this before {@code main} if it
- * is started with {@code -javaagent:target/adapter.jar}.
+ * Puts an unchanged library on the kit's threads and clock. Java runs this before {@code main} if
+ * it is started with {@code -javaagent:target/adapter.jar}.
  *
  * <p>Most libraries call {@code System.nanoTime}, wait with a timeout, or create their own thread
  * pools. Each of those would let real time decide a run. So the {@link Rewriter} changes classes as

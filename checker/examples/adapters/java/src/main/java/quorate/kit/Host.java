@@ -95,7 +95,9 @@ public final class Host<M> {
     return new SimulatedFile<>(this, cluster.disks.get(id()), name);
   }
 
-  /** Begins background work, such as applying entries. It may take effect once the future is done. */
+  /**
+   * Begins background work, such as applying entries. It may take effect once the future is done.
+   */
   public CompletableFuture<Void> submit(Kit.Job job) {
     checkCaller();
     var ended = new CompletableFuture<Void>();
@@ -217,14 +219,13 @@ public final class Host<M> {
 
   /** Starts a thread whose exception is a panic. Java would merely print it. */
   private void spawn(Work work) {
-    scheduler.execute(
-        () -> {
-          try {
-            work.run();
-          } catch (Throwable error) {
-            Step.reportPanic(error);
-          }
-        });
+    scheduler.execute(() -> {
+      try {
+        work.run();
+      } catch (Throwable error) {
+        Step.reportPanic(error);
+      }
+    });
   }
 
   /** Returns the message's position. */
@@ -271,15 +272,14 @@ public final class Host<M> {
 
   private List<ListedJob> listNextJobs() {
     var oldestByQueue = new LinkedHashMap<String, ListedJob>();
-    jobsById.forEach(
-        (id, pending) -> {
-          var listed = new ListedJob();
-          listed.id = id;
-          listed.kind = pending.job.kind();
-          listed.note = pending.job.note();
-          listed.canFail = pending.job.canFail();
-          oldestByQueue.putIfAbsent(pending.job.queue(), listed);
-        });
+    jobsById.forEach((id, pending) -> {
+      var listed = new ListedJob();
+      listed.id = id;
+      listed.kind = pending.job.kind();
+      listed.note = pending.job.note();
+      listed.canFail = pending.job.canFail();
+      oldestByQueue.putIfAbsent(pending.job.queue(), listed);
+    });
     return List.copyOf(oldestByQueue.values());
   }
 

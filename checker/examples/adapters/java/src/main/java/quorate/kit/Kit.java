@@ -14,8 +14,8 @@ import quorate.kit.Protocol.State;
  * quorate's kit for Java: the part of an adapter that is the same for every library.
  *
  * <p>{@code quorate test} must decide when each message arrives, each timer fires and each write
- * reaches the disk. So the kit's {@link Agent} runs the library's threads one at a time, only during
- * a command, and on a clock that moves only in a tick. The library needs no change for that.
+ * reaches the disk. So the kit's {@link Agent} runs the library's threads one at a time, only
+ * during a command, and on a clock that moves only in a tick. The library needs no change for that.
  *
  * <p>An adapter implements {@link Member}, and calls {@link #serve}:
  *
@@ -44,7 +44,8 @@ public final class Kit {
       throws IOException {
     if (!Agent.isInstalled) exitWithError("Start Java with -javaagent:target/adapter.jar.");
     for (var flag : args) {
-      if (!flag.startsWith("--") || !settings.options.contains(flag.replaceFirst("^--(no-)?", ""))) {
+      if (!flag.startsWith("--")
+          || !settings.options.contains(flag.replaceFirst("^--(no-)?", ""))) {
         exitWithError("Unknown flag " + flag + ". The options are " + settings.options + ".");
       }
     }
@@ -96,8 +97,8 @@ public final class Kit {
     void perform(Op op, int arg) throws Exception;
 
     /**
-     * Returns the member's state. It must take no lock, because a thread that waits for the disk may
-     * hold it. So omit the fields that such a thread may have changed only in part.
+     * Returns the member's state. It must take no lock, because a thread that waits for the disk
+     * may hold it. So omit the fields that such a thread may have changed only in part.
      */
     State describe() throws Exception;
 

@@ -15,6 +15,7 @@ import java.lang.classfile.CodeBuilder;
 import java.lang.classfile.CodeElement;
 import java.lang.classfile.CodeModel;
 import java.lang.classfile.MethodModel;
+import java.lang.classfile.Opcode;
 import java.lang.classfile.TypeKind;
 import java.lang.classfile.constantpool.MemberRefEntry;
 import java.lang.classfile.instruction.InvokeDynamicInstruction;
@@ -90,7 +91,8 @@ final class Rewriter implements ClassFileTransformer {
   boolean rewritesJdkClass(String name) {
     if (hookedClasses.contains(name)) return true;
     // These read no clock, and rewriting so many loaded classes would slow down the start.
-    if (name.startsWith("java/util/concurrent/Concurrent") || name.contains("/atomic/")) return false;
+    if (name.startsWith("java/util/concurrent/Concurrent") || name.contains("/atomic/"))
+      return false;
     // No stream here: Java calls this while it loads classes, including those of streams.
     for (var prefix : JDK_CALLERS) if (name.startsWith(prefix)) return true;
     return false;
@@ -143,7 +145,7 @@ final class Rewriter implements ClassFileTransformer {
 
   private static boolean mentionsReplacedCall(ClassModel model, boolean isJdk) {
     for (var entry : model.constantPool()) {
-      if (entry instanceof MemberRefEntry method && isReplaced(method, isJdk)) return true;
+      if (entry instanceof MemberRefEntry method && mayBeReplaced(method, isJdk)) return true;
     }
     return false;
   }
@@ -152,7 +154,7 @@ final class Rewriter implements ClassFileTransformer {
     if (method.code().isEmpty()) return false;
     if (findHook(method) != null) return true;
     for (var element : method.code().get()) {
-      if (element instanceof InvokeInstruction call && isReplaced(call.method(), isJdk)) return true;
+      if (element instanceof InvokeInstruction call && isReplaced(call, isJdk)) return true;
       if (element instanceof InvokeDynamicInstruction site && isClockReference(site)) return true;
     }
     return false;
@@ -212,9 +214,18 @@ final class Rewriter implements ClassFileTransformer {
 
   // Calls
 
-  private static boolean isReplaced(MemberRefEntry method, boolean isJdk) {
+  private static boolean isReplaced(InvokeInstruction call, boolean isJdk) {
+    // Subclasses of Thread call `currentThread` under their own name, so its owner tells us
+    // nothing.
+    boolean isUnrelated =
+        call.name().equalsString("currentThread") && call.opcode() != Opcode.INVOKESTATIC;
+    return !isUnrelated && mayBeReplaced(call.method(), isJdk);
+  }
+
+  private static boolean mayBeReplaced(MemberRefEntry method, boolean isJdk) {
     return switch (method.name().stringValue()) {
-      case "nanoTime", "currentTimeMillis" -> method.owner().name().equalsString("java/lang/System");
+      case "nanoTime", "currentTimeMillis" ->
+          method.owner().name().equalsString("java/lang/System");
       case "wait" -> Set.of("()V", "(J)V", "(JI)V").contains(method.type().stringValue());
       // The JDK's locks must park and wake the thread that really runs.
       case "currentThread" -> !isJdk && method.type().equalsString("()Ljava/lang/Thread;");
@@ -233,12 +244,13 @@ final class Rewriter implements ClassFileTransformer {
 
   private static void replaceCall(CodeBuilder code, CodeElement element, boolean isJdk) {
     switch (element) {
-      case InvokeInstruction call when isReplaced(call.method(), isJdk) -> {
+      case InvokeInstruction call when isReplaced(call, isJdk) -> {
         var name = call.name().stringValue();
         switch (name) {
           case "error", "fatal" -> reportArguments(code, call).with(call);
           case "wait" ->
-              code.invokestatic(HOOKS, "waitOn", call.typeSymbol().insertParameterTypes(0, CD_Object));
+              code.invokestatic(
+                  HOOKS, "waitOn", call.typeSymbol().insertParameterTypes(0, CD_Object));
           default -> code.invokestatic(HOOKS, name, call.typeSymbol());
         }
       }
@@ -246,7 +258,8 @@ final class Rewriter implements ClassFileTransformer {
         var arguments = site.bootstrapArgs().toArray(new ConstantDesc[0]);
         var clock = (DirectMethodHandleDesc) arguments[1];
         arguments[1] =
-            MethodHandleDesc.ofMethod(clock.kind(), HOOKS, clock.methodName(), clock.invocationType());
+            MethodHandleDesc.ofMethod(
+                clock.kind(), HOOKS, clock.methodName(), clock.invocationType());
         code.invokedynamic(
             DynamicCallSiteDesc.of(
                 site.bootstrapMethod(), site.name().stringValue(), site.typeSymbol(), arguments));

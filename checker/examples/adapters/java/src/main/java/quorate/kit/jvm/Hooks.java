@@ -33,7 +33,8 @@ import java.util.logging.LogRecord;
 public final class Hooks {
   /**
    * Makes the hook run at the start of the named methods, or at the end of a constructor. It gets
-   * {@code this} and the first arguments. Its result is the method's, unless it is {@link #PROCEED}.
+   * {@code this} and the first arguments. Its result is the method's, unless it is {@link
+   * #PROCEED}.
    */
   @Retention(RetentionPolicy.RUNTIME)
   public @interface Intercepts {
@@ -62,7 +63,9 @@ public final class Hooks {
   }
 
   public static long currentTimeMillis() {
-    return currentInstant() instanceof Instant now ? now.toEpochMilli() : System.currentTimeMillis();
+    return currentInstant() instanceof Instant now
+        ? now.toEpochMilli()
+        : System.currentTimeMillis();
   }
 
   @Intercepts("java/time/Clock.currentInstant")
@@ -86,6 +89,13 @@ public final class Hooks {
   @Intercepts({"java/lang/VirtualThread.park", "java/lang/VirtualThread.parkNanos"})
   public static Object beforePark() {
     if (Scheduler.current() instanceof Scheduler member) member.throwIfClosed();
+    return PROCEED;
+  }
+
+  /** Java's unblocker calls this just before it wakes a thread that waits for a monitor. */
+  @Intercepts("java/lang/VirtualThread.compareAndSetOnWaitingList")
+  public static Object noteUnblocking() {
+    Scheduler.mayBeUnblocking = true;
     return PROCEED;
   }
 
@@ -197,7 +207,8 @@ public final class Hooks {
   }
 
   // Thread pools. A pool that a member creates just works, since its workers get stand-ins. But a
-  // static pool would run one member's tasks on another's threads. So each member gets a copy of it.
+  // static pool would run one member's tasks on another's threads. So each member gets a copy of
+  // it.
 
   @Intercepts("java/util/concurrent/ThreadPoolExecutor.<init>")
   public static Object registerPool(ThreadPoolExecutor pool) {
@@ -230,13 +241,17 @@ public final class Hooks {
     var copy = member.pools.get(pool);
     if (copy == null) {
       boolean growsOnDemand = pool.getQueue() instanceof SynchronousQueue;
-      copy = growsOnDemand ? member : Executors.newFixedThreadPool(Math.max(1, pool.getCorePoolSize()));
+      copy =
+          growsOnDemand
+              ? member
+              : Executors.newFixedThreadPool(Math.max(1, pool.getCorePoolSize()));
       member.pools.put(pool, copy);
     }
     return copy == pool ? null : copy;
   }
 
-  // A ForkJoinPool parks its workers in a way that would block the main thread. So each of its tasks
+  // A ForkJoinPool parks its workers in a way that would block the main thread. So each of its
+  // tasks
   // gets a thread of its own. That includes CompletableFuture's asynchronous methods and timeouts.
 
   @Intercepts("java/util/concurrent/ForkJoinTask.fork")
@@ -320,7 +335,9 @@ public final class Hooks {
     return PROCEED;
   }
 
-  /** Java only prints an exception that ends a thread, so it is no panic, unless it is an assertion. */
+  /**
+   * Java only prints an exception that ends a thread, so it is no panic, unless it is an assertion.
+   */
   @Intercepts("java/lang/Thread.dispatchUncaughtException")
   public static Object reportUncaught(Object source, Throwable error) {
     if (!(Scheduler.current() instanceof Scheduler member)) return PROCEED;

@@ -18,6 +18,7 @@ final class JdkInternals {
   private static final MethodHandle RUN_TASK;
   private static final VarHandle CONTINUATION;
   private static final VarHandle CARRIER;
+  private static final VarHandle ON_WAITING_LIST;
 
   static {
     try {
@@ -33,6 +34,7 @@ final class JdkInternals {
       RUN_TASK = concurrent.findVirtual(ForkJoinTask.class, "doExec", methodType(void.class));
       CONTINUATION = inVirtual.findVarHandle(virtual, "runContinuation", Runnable.class);
       CARRIER = inVirtual.findVarHandle(virtual, "carrierThread", Thread.class);
+      ON_WAITING_LIST = inVirtual.findVarHandle(virtual, "onWaitingList", boolean.class);
     } catch (ReflectiveOperationException error) {
       throw new IllegalStateException("quorate's kit needs Java 25", error);
     }
@@ -40,7 +42,9 @@ final class JdkInternals {
 
   private JdkInternals() {}
 
-  /** Returns a builder of virtual threads that are handed to {@code scheduler} when they can run. */
+  /**
+   * Returns a builder of virtual threads that are handed to {@code scheduler} when they can run.
+   */
   static Thread.Builder.OfVirtual buildThreadsOn(Executor scheduler) {
     try {
       return (Thread.Builder.OfVirtual) NEW_BUILDER.invoke(scheduler);
@@ -70,6 +74,11 @@ final class JdkInternals {
   /** Returns the task that runs a virtual thread until it blocks or ends. */
   static Runnable continuationOf(Thread virtualThread) {
     return (Runnable) CONTINUATION.get(virtualThread);
+  }
+
+  /** Tests whether a monitor was released for the thread, and the unblocker has yet to wake it. */
+  static boolean awaitsUnblocker(Thread virtualThread) {
+    return (boolean) ON_WAITING_LIST.getVolatile(virtualThread);
   }
 
   static boolean isMounted(Thread virtualThread) {

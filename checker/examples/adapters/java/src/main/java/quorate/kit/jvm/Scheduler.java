@@ -26,11 +26,18 @@ import java.util.concurrent.locks.LockSupport;
  * <p>A restart simply abandons the scheduler, so no {@code finally} block gets to run.
  */
 public final class Scheduler implements Executor {
-  /** A thread that reads the clock or yields this often in one instant is waiting for time to pass. */
+  /**
+   * A thread that reads the clock or yields this often in one instant is waiting for time to pass.
+   */
   private static final int MAX_POLLS = 2000;
 
   /** How often {@link #close} throws into a thread. A loop that catches everything never ends. */
   private static final int THROWS_PER_THREAD = 3;
+
+  /**
+   * Is set from the moment at which Java's unblocker takes a thread, until we have waited for it.
+   */
+  static volatile boolean mayBeUnblocking;
 
   private static Thread mainThread;
   private static volatile Scheduler running;
@@ -136,12 +143,11 @@ public final class Scheduler implements Executor {
     remainingThrows = THROWS_PER_THREAD * threads.size();
     threads.forEach(LockSupport::unpark);
     for (var monitor : awaitedMonitors.values()) {
-      execute(
-          () -> {
-            synchronized (monitor) {
-              monitor.notifyAll();
-            }
-          });
+      execute(() -> {
+        synchronized (monitor) {
+          monitor.notifyAll();
+        }
+      });
     }
     runUntilIdle();
     leave();
@@ -171,7 +177,10 @@ public final class Scheduler implements Executor {
     return timer;
   }
 
-  /** Puts a thread to sleep if it polls without blocking, since the clock could otherwise never move. */
+  /**
+   * Puts a thread to sleep if it polls without blocking, since the clock could otherwise never
+   * move.
+   */
   void countPoll() {
     if (++polls < MAX_POLLS || !Thread.currentThread().isVirtual()) return;
     polls = 0;
@@ -199,23 +208,29 @@ public final class Scheduler implements Executor {
   }
 
   /**
-   * When a monitor is released, a background thread of Java's wakes the next virtual thread, at some
-   * later time. To stay deterministic, we ignore its calls, wait for it, and queue the threads here.
+   * When a monitor is released, Java's unblocker thread wakes the next virtual thread, at some
+   * later time. To stay deterministic, we ignore its calls, wait for it, and queue the threads
+   * here.
    *
    * @return whether any thread can continue
    */
   private boolean queueUnblockedThreads() {
     threads.removeIf(thread -> thread.getState() == Thread.State.TERMINATED);
-    if (hasThreadIn(Thread.State.BLOCKED)) {
+    // The unblocker sets our flag before it clears the thread's, so we must read them in this
+    // order.
+    if (threads.stream().anyMatch(JdkInternals::awaitsUnblocker) || mayBeUnblocking) {
       leave();
-      // It works in batches, in any order. So only a second round trip follows the whole first batch.
+      // It works in batches, in any order. So only a second round trip follows the whole first
+      // batch.
       awaitUnblocker();
       awaitUnblocker();
+      mayBeUnblocking = false;
       running = this;
     }
 
     for (var thread : threads) {
-      if (thread.getState() == Thread.State.RUNNABLE) ready.add(JdkInternals.continuationOf(thread));
+      if (thread.getState() == Thread.State.RUNNABLE)
+        ready.add(JdkInternals.continuationOf(thread));
     }
     return !ready.isEmpty();
   }

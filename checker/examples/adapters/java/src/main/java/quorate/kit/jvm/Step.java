@@ -9,7 +9,8 @@ import java.util.StringJoiner;
 
 /**
  * What is known about the command that is running: its random numbers, and what has gone wrong. It
- * is static because the {@link Hooks} have no other way to reach it, and one command runs at a time.
+ * is static because the {@link Hooks} have no other way to reach it, and one command runs at a
+ * time.
  */
 public final class Step {
   private static SplittableRandom random = new SplittableRandom(0);
