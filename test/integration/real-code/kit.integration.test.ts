@@ -20,23 +20,23 @@ const adapter = buildWithGoKit(directory, "goroutines");
 
 type Command = readonly [op: string, member: number, arg?: number];
 
-/** Starts a cluster, and returns the answers to the commands. Every election timeout is four ticks. */
+/** Starts a cluster, and returns the responses to the commands. Every election timeout is four ticks. */
 function ask(size: number, commands: readonly Command[], flags: string[] = []): AdapterResponse[] {
   const starts = Array.from({ length: size }, (_, i): Command => ["restart", i + 1]);
   const lines = [["reset", size, size], ...starts, ...commands].map(
     ([op, member, arg = 0]) => `${JSON.stringify({ op, cluster: 0, member, seed: 0, arg })}\n`,
   );
   const output = execFileSync(adapter, flags, { input: lines.join(""), encoding: "utf8" });
-  const answers = output.trimEnd().split("\n");
-  return answers.slice(1 + size).map((line) => JSON.parse(line) as AdapterResponse);
+  const responses = output.trimEnd().split("\n");
+  return responses.slice(1 + size).map((line) => JSON.parse(line) as AdapterResponse);
 }
 
 const ticks = (member: number, count: number) => Array<Command>(count).fill(["tick", member]);
 
 test("each member has a clock of its own, which only a tick moves", () => {
-  const answers = ask(2, [...ticks(1, 3), ...ticks(2, 3), ["tick", 1], ["propose", 2, 1]]);
-  expect(answers.map(({ term }) => term)).toStrictEqual([0, 0, 0, 0, 0, 0, 1, 0]);
-  expect(answers[6]!.sent).toMatchObject([{ to: 2, type: "Vote" }]);
+  const responses = ask(2, [...ticks(1, 3), ...ticks(2, 3), ["tick", 1], ["propose", 2, 1]]);
+  expect(responses.map(({ term }) => term)).toStrictEqual([0, 0, 0, 0, 0, 0, 1, 0]);
+  expect(responses[6]!.sent).toMatchObject([{ to: 2, type: "Vote" }]);
 });
 
 test("a stalled member lists its job, which can finish, fail or be lost", () => {
@@ -49,7 +49,7 @@ test("a stalled member lists its job, which can finish, fail or be lost", () => 
   expect(end(["restart", 1], ["sync", 1])).toMatchObject({ term: 0 });
 });
 
-test("a panic on a goroutine has its whole text and its place, and ends no process", () => {
+test("a panic on a goroutine has its whole text and its location, and ends no process", () => {
   const commands: Command[] = [...ticks(1, 4), ["propose", 1, 1], ["restart", 1]];
   const [panicked, restarted] = ask(1, commands, ["-bug", "panics"]).slice(-2);
   expect(panicked!.panic).toMatch(/^a first line\nand a second\n +at main\..* \(main\.go:\d+\)/);

@@ -31,7 +31,7 @@ type server struct {
 	host   *Host[message]
 	disk   *durable
 	voters uint64
-	// A goroutine that waits for a sync.Mutex does not count as idle, so this is a channel.
+	// Without the build tag idlemutex, waiting for a sync.Mutex does not count as idle, so this is a channel.
 	lock      chan struct{}
 	timer     *time.Timer
 	commit    int
