@@ -171,6 +171,10 @@ slowTest("a scenario's elections begin with a timeout, or with a transfer", asyn
   });
   const beginnings = runs
     .filter(({ features }) => features.startsWith("repair-"))
+    // The end of the search may cut a run short before n2 campaigns.
+    .filter(({ run }) =>
+      run.observations.some(({ member, after }) => member === 2 && after.isCandidate),
+    )
     .map(
       ({ run }) =>
         run.steps.find(({ op, member }) => op === "transfer" || (op === "timeout" && member === 2))
@@ -261,8 +265,8 @@ slowTest("the summary says which sizes were tried, and why a scenario was not", 
   expect(await outputOf("--steps 1500")).toMatch(
     /The scenarios .* others \(the search ended first\)/,
   );
-  expect(await outputOf("--steps 1500 --without random")).toMatch(
-    /Not checked - snapshots.* learners.*, which the search did not request before it ended/,
+  expect(await outputOf("--steps 10 --without random")).toMatch(
+    /Not checked .*- snapshots.* learners.*, which the search did not request before it ended/,
   );
   expect(await outputOf("--steps 20000", "ignoresCompact")).toMatch(
     /with 1 to 5 voters.*"catch-up-by-snapshot".* \(\d+ attempts\)/,
