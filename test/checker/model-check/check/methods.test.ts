@@ -11,6 +11,7 @@ import * as choice from "#checker/model-check/check/methods.ts";
 import type { ProgressOptions } from "#checker/core/exhaustive/progress/checkpoints.ts";
 import * as progress from "#checker/core/exhaustive/progress/progress-search.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
+import { findProperty } from "#checker/core/properties/properties.ts";
 import * as livelocks from "#checker/model-check/methods/recovery/livelocks.ts";
 import { randomSearch } from "#checker/model-check/methods/sampling/safety-sample.ts";
 import { loadProperties } from "#checker/model-check/options/property-files.ts";
@@ -48,7 +49,13 @@ async function decide(question: string, maxStates?: number) {
 }
 
 test("the table lists every method of check", () => {
-  const listed = methods.filter(({ name }) => name !== "repetition");
+  // One method is selected only for a healthy cluster whose leader stalls.
+  const forStall = choice.selectMethods({
+    scope: { kind: "scenario" },
+    setup: buildModel("etcd-3.6", { scenario: "leader-stalls" }),
+    properties: [findProperty("ElectionRounds:0")!],
+  });
+  const listed = [...methods, ...forStall].filter(({ name }) => name !== "repetition");
   expect(new Set(rows.map(([, name]) => name))).toStrictEqual(
     new Set(listed.map(({ name }) => name)),
   );

@@ -26,7 +26,7 @@ interface InitialCluster {
 }
 
 /** Computing a new state of a member takes about as long as following this many cached steps. */
-const stepsPerNewState = 200;
+const stepsPerNewState = 150;
 
 export class TimelineSimulator {
   /** The model and the cache of its steps, which all runs share. */
