@@ -27,7 +27,7 @@ import { loadUserFile, UsageError } from "#traces/util/usage-error.ts";
 import { parseFault } from "./faults.ts";
 import { createUniformRoundTrips, parseRoundTrips } from "./round-trips.ts";
 import type { Timeline } from "./timeline.ts";
-import { allMembers, Topology } from "./topology.ts";
+import { wildcardTarget, Topology } from "./topology.ts";
 import { expandValueLists, type ValueCombination } from "./value-lists.ts";
 
 /** One combination of the values in a file's lists. */
@@ -77,7 +77,7 @@ function parseCases(file: ScenarioFile, where: string, options: TimelineOptions)
   const zones = [...topology.zones.values()];
 
   return expandValueLists(file, where).map((values) => {
-    const { leader = allMembers, roundTrips, faults, writesPerSecond = 0, choices } = values;
+    const { leader = wildcardTarget, roundTrips, faults, writesPerSecond = 0, choices } = values;
     const timeline: Timeline = {
       zones,
       roundTripsMs: roundTrips

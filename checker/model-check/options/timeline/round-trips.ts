@@ -13,7 +13,7 @@ import { asNodeId, type NodeId } from "#model/raft/ids.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { parseRoundTripMs } from "./faults.ts";
 import type { Timeline } from "./timeline.ts";
-import { allMembers, type Topology } from "./topology.ts";
+import { wildcardTarget, type Topology } from "./topology.ts";
 
 /** The round-trip time within a zone, unless an entry gives another. */
 const zoneRoundTripMs = 1;
@@ -88,7 +88,7 @@ function parseEntry(key: string, time: string, topology: Topology, where: string
 
 /** A member outranks two zones, so that "a1" takes precedence over "a--b". */
 function rankName(name: string | undefined, topology: Topology): number {
-  if (name === undefined || name === allMembers) return 0;
+  if (name === undefined || name === wildcardTarget) return 0;
   return topology.zones.has(name) ? 1 : 3;
 }
 

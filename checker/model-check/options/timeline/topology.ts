@@ -15,7 +15,7 @@ import { asNodeId, type NodeId } from "#model/raft/ids.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { targetRoles, type FaultTarget, type LinkSelector } from "./timeline.ts";
 
-export const allMembers = "*";
+export const wildcardTarget = "*";
 
 /** Links as a file names them. "a->b" has the ends ["a", "b"], and "a" has the single end ["a"]. */
 interface NamedLinks {
@@ -40,7 +40,7 @@ export class Topology {
 
     for (const [zone, ids] of this.zones) this.#groups.set(zone, ids);
     for (const name of names) this.#groups.set(name, [toId(name)]);
-    this.#groups.set(allMembers, names.map(toId));
+    this.#groups.set(wildcardTarget, names.map(toId));
   }
 
   /** Resolves a member, a zone or "*". */
@@ -75,7 +75,7 @@ export class Topology {
   }
 
   splitLinks(text: string): NamedLinks {
-    if (text === allMembers) return { ends: [allMembers, allMembers], oneWay: false };
+    if (text === wildcardTarget) return { ends: [wildcardTarget, wildcardTarget], oneWay: false };
     const targets = this.#listTargets();
     const split = targets.includes(text) ? undefined : splitAtArrow(text, targets);
     if (split === undefined) return { ends: [text], oneWay: false };
@@ -97,7 +97,7 @@ const phrasesByReservedName = new Map([
   ["leader", "the leader"],
   ["leader-zone", "the leader's zone"],
   ["follower", "a follower"],
-  [allMembers, "all members"],
+  [wildcardTarget, "all members"],
 ]);
 
 /** Each member must be in exactly one zone, and no name may have two meanings. */

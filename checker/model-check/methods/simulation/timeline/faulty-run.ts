@@ -14,7 +14,7 @@ import { canReach, type Member } from "#model/cluster/member.ts";
 import { createRestart } from "#model/cluster/server-routine.ts";
 import type { NodeId } from "#model/raft/ids.ts";
 import type { Message } from "#model/raft/message.ts";
-import type { Link, Network } from "./network.ts";
+import type { Link, TimelineNetwork } from "./network.ts";
 
 interface ProcessFaults {
   pauses: number;
@@ -31,7 +31,7 @@ export class FaultyRun extends SimulatedRun {
   constructor(
     simulator: Simulator,
     states: readonly LinkedState[],
-    readonly network: Network,
+    readonly network: TimelineNetwork,
     private readonly onStep: (action: MemberAction, before: Member, step: SimulatedStep) => void,
   ) {
     super(simulator, states);

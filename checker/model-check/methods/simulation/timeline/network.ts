@@ -47,7 +47,7 @@ export class Link {
   }
 }
 
-export class Network {
+export class TimelineNetwork {
   /** The links between all distinct members. */
   readonly links: readonly Link[];
   /** The time by which all messages that a fault has delayed will have arrived. */

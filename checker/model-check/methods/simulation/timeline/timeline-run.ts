@@ -26,7 +26,7 @@ import type { Member } from "#model/cluster/member.ts";
 import { findCommittingLeader, isLeaderSecure } from "./availability.ts";
 import { TimelineInjector } from "./fault-injection.ts";
 import { FaultyRun } from "./faulty-run.ts";
-import { Network } from "./network.ts";
+import { TimelineNetwork } from "./network.ts";
 
 /** A run is given up if its leader is not stable this many election timeouts after the last event. */
 export const timelineHorizonTimeouts = 50;
@@ -66,7 +66,11 @@ export class TimelineRun {
     states: readonly LinkedState[],
     timeline: Timeline,
   ) {
-    const network = new Network(timeline.roundTripsMs, simulator.tickMs, simulator.drawFraction);
+    const network = new TimelineNetwork(
+      timeline.roundTripsMs,
+      simulator.tickMs,
+      simulator.drawFraction,
+    );
     this.cluster = new FaultyRun(simulator, states, network, (action, before, step) => {
       this.onStep(action, step);
       if (mayChangeAvailability(action, before, step.member)) this.#updateAvailability();
