@@ -32,7 +32,7 @@ test("the released library shows no violation beside its known failures", async 
   const files = readSavedFiles([knownFolder]).files.filter((file) => "saved" in file);
   const options = { command: [adapter], maxCallMs: 3_600_000, limits: new Limits(), skip: [] };
   const { known } = await replayKnownRuns(files, options);
-  expect(known.map(({ signature }) => signature.tags.length)).toStrictEqual([1, 1, 1]);
+  expect(known.map(({ signature }) => signature.tags.length)).toStrictEqual([1, 1, 1, 1, 1]);
 
   const { failures, statistics } = await searchCommand([adapter], {
     seed: getTestSeed(context),
@@ -69,7 +69,7 @@ test("the adapter reaches etcd#11510, which the planted adapter avoids unless it
     spawnQuorate(["replay", run, "--", program], { BUG }).ended;
   expect(await replay(adapter, "")).toBe(1);
   expect(await replay(planted, "change-applied-after-snapshot-11510")).toBe(1);
-  expect(await replay(planted, "")).not.toBe(1);
+  expect(await replay(planted, "")).toBe(0);
 });
 
 test("a follower that returns deposes the leader only without PreVote", async (context) => {

@@ -33,6 +33,9 @@ func (m *member) tagUnconfirmedRead() {
 //
 // If the library has restored a later snapshot since it handed us the entry, it applies the old change on
 // top of the snapshot's membership. See https://github.com/etcd-io/etcd/issues/11510.
+//
+// The result can be a wrong membership, a panic or a stuck cluster. A saved run suppresses only one such
+// symptom, so the folder has several for this bug.
 func (m *member) tagChangeAfterSnapshot(change *pb.Entry) {
 	if change.GetIndex() <= m.restoredIndex {
 		m.host.Tag("change applied after snapshot")
