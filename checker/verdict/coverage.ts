@@ -1,6 +1,9 @@
 /**
- * Keeps a change from passing a check that never ran it. Suppose that a module has a handler for MsgSnap,
- * and no search ever sends a snapshot. "No violation found" would then clear code that never ran.
+ * Keeps a modified variant from passing a check that never ran the modification. Suppose that a
+ * module has a handler for MsgSnap, and no search ever sends a snapshot. "No violation found" would
+ * then seem to vouch for code that never ran.
+ *
+ * `assessCoverage` applies that rule to a whole check, and `rejectPartialProof` to a single proof.
  */
 
 import { intersectionBy, uniq } from "es-toolkit";
@@ -12,22 +15,25 @@ import { findProperty } from "#checker/core/properties/properties.ts";
 import { formatList } from "#traces/util/format.ts";
 import type { Gap, PropertyResult } from "./result.ts";
 
-/** The property "the searches have run all of the change". Reports and JUnit list it like any other. */
+/** The name under which reports list a lack of coverage, as if it were a property. */
 export const codeCoverage = "CodeCoverage";
 
-/** What a task has run of a change. */
+/** How much of a modified variant one task has exercised. */
 export interface Coverage {
-  /** The module's statements that no sample, and no complete search, has run. */
+  /** The module's statements that no random search, and no complete search, has run. */
   readonly unreached: readonly MeasuredStatement[];
   /** Whether some step had another result than that of the variant's base. */
   readonly differs: boolean;
-  /** Whether every step was compared. That is so for a module, but only in a sample for a JSON variant. */
+  /**
+   * Whether every step was compared with the base. A module's steps always are. Those of a JSON
+   * variant are compared only in random searches.
+   */
   readonly isExact: boolean;
-  /** Whether the task could take every kind of step, as only one with random faults can. */
+  /** Whether the task could take every kind of step. Only a search with random faults can. */
   readonly triesEveryStep: boolean;
   /**
-   * Whether the task has seen only a few executions of a state that no other search has, such as a long lag.
-   * The code that only it has run then counts as not yet searched.
+   * Whether the task ran only a few executions from a state that no other search has, such as a
+   * follower that is far behind. Code that only such a task has run does not count as searched.
    */
   readonly isGlimpse?: boolean;
 }
@@ -36,7 +42,10 @@ export interface MeasuredStatement {
   readonly id: number;
   /** As in "mine.mjs:7". Several statements can share a line. */
   readonly location: string;
-  /** Whether only a proof must run it (see `ModuleStatement`). */
+  /**
+   * Whether a check may pass without running the statement. A proof must still run it (see
+   * `ModuleStatement`).
+   */
   readonly isExempt: boolean;
 }
 
@@ -49,15 +58,22 @@ export interface MeasuredResult extends PropertyResult {
   readonly coverage?: Coverage;
 }
 
-/** Returns a result if the searches have left out the change to `base`, or a part of it. */
+/**
+ * Returns a result if the searches never exercised a variant's modification, or missed a part of
+ * its code. Returns an empty list if the coverage is sufficient.
+ *
+ * @param base - The name of the variant that it modifies.
+ */
 export function assessCoverage(results: readonly MeasuredResult[], base: string): Gap[] {
   const measured = results.filter(({ coverage }) => coverage !== undefined);
   if (measured.length === 0) return [];
 
-  // Only random faults try every kind of step, so only then must all code run while safety is tested.
-  const ofSafety = measured.filter(testsSafety);
-  const mustRunAll = ofSafety.some(({ coverage }) => coverage!.triesEveryStep);
-  const coverages = (mustRunAll ? ofSafety : measured).map(({ coverage }) => coverage!);
+  // A search with random faults can reach any code, so if there is one, all code must have run
+  // while safety was being tested. A check of single scenarios cannot, so its unreached code is
+  // only reported as "not checked".
+  const safetyResults = measured.filter(testsSafety);
+  const mustRunAll = safetyResults.some(({ coverage }) => coverage!.triesEveryStep);
+  const coverages = (mustRunAll ? safetyResults : measured).map(({ coverage }) => coverage!);
 
   if (coverages.some(({ isExact }) => isExact) && !coverages.some(({ differs }) => differs)) {
     const differsElsewhere = measured.some(({ coverage }) => coverage!.differs);
@@ -79,10 +95,10 @@ export function assessCoverage(results: readonly MeasuredResult[], base: string)
   return [{ property: codeCoverage, verdict, reason }];
 }
 
-/** Lists the statements that none of some tasks has run. */
+/** Lists the statements that are unreached in every one of the coverages. */
 export function listUnreached(coverages: readonly Coverage[]): readonly MeasuredStatement[] {
-  const [first = [], ...others] = coverages.map(({ unreached }) => unreached);
-  return others.reduce((a, b) => intersectionBy(a, b, ({ id }) => id), first);
+  const [first = [], ...rest] = coverages.map(({ unreached }) => unreached);
+  return rest.reduce((a, b) => intersectionBy(a, b, ({ id }) => id), first);
 }
 
 function testsSafety({ property }: PropertyResult): boolean {
@@ -92,7 +108,7 @@ function testsSafety({ property }: PropertyResult): boolean {
 
 // A proof
 
-/** One run of a method on a change (see check/coverage.ts). */
+/** One run of a method on a modified variant (see check/coverage.ts). */
 export interface MeasuredRun {
   readonly kind: MethodKind;
   readonly outcome: MethodOutcome;
@@ -107,8 +123,9 @@ export const unmeasuredObject =
   "a module that is passed as an object has no source, so its coverage cannot be measured; pass its path";
 
 /**
- * Makes a proof fail if it has not run all of a module's code, or has never seen it make a difference. Its
- * abstraction may lack the very step that the module changes. Any other outcome is returned as it is.
+ * Turns a successful proof into a failed one if it has not run all of a module's code, or never saw
+ * the module differ from its base. A proof works on an abstraction, which may lack the very step
+ * that the module changes. Any other outcome is returned unchanged.
  */
 export function rejectPartialProof(run: MeasuredRun): MethodOutcome {
   const { kind, outcome } = run;

@@ -1,6 +1,11 @@
 /**
- * Decides the verdict of one property in one task: from the core's conclusion, or from the reason why the
- * task did not run to its end. decide.ts adds these verdicts up.
+ * Decides the verdict of one property in one task. The core only reports what a search has
+ * established, and the same finding can mean different things. For example, a search that reaches
+ * its limit on states gives "unknown" if the check depends on it, but "none found" if it was only
+ * an extra attempt to find a bug.
+ *
+ * This file also has the verdicts for a task that was stopped early or could not run. decide.ts
+ * then combines the verdicts of all tasks.
  */
 
 import { pick } from "es-toolkit";
@@ -23,17 +28,22 @@ import { toPlainLine } from "#traces/util/escape.ts";
 import type { ResultCause } from "./result.ts";
 import { mustDecide, type TaskRole } from "./roles.ts";
 
-/** All that these rules know about a task. */
+/** The parts of a task on which its verdicts depend. */
 export interface TaskRequirements {
   readonly role: TaskRole;
   readonly properties: readonly string[];
   /** The properties of `--skip`. The task must not report them, even if it meets a violation. */
   readonly skipped: readonly string[];
-  /** Doubts that would otherwise prevent a PASS. */
+  /**
+   * The kinds of reason that would normally make the verdict "unknown", but that this task accepts.
+   */
   readonly tolerates?: readonly Reason["kind"][];
 }
 
-/** A verdict, and what must come with it. "Holds" cannot have a reason for doubt. */
+/**
+ * A verdict with its details. The type ensures that a violation has a trace, and that "holds" has
+ * no caveat.
+ */
 export type Decision = Readonly<
   | { verdict: "holds" | "estimated"; reason?: never; cause?: never }
   | { verdict: "violated"; reason: string; cause?: never; trace: Trace }
@@ -42,7 +52,10 @@ export type Decision = Readonly<
 > & {
   /** For a violation: too few voters are running or connected, and `reason` has the numbers. */
   readonly lacksQuorum?: true;
-  /** For "none found": every interleaving was searched, but none puts the property to its real test. */
+  /**
+   * For "none found": every interleaving was searched, but none of them fully exercises the
+   * property.
+   */
   readonly isFullySearched?: true;
   /** For the cause "crash". */
   readonly stack?: string;
@@ -51,14 +64,17 @@ export type Decision = Readonly<
 // What a task reports
 
 /**
- * A panic counts in every task, even in one that searches for something else. But it is the right response to
- * some faults, such as a lost disk. So if the user has named properties without NoPanic, it is only mentioned.
+ * Lets all tasks tolerate panics if none of them checks NoPanic.
+ *
+ * A panic normally counts in every task, even in one that searches for something else. But it is
+ * the right response to some faults, such as a lost disk. So if the user has named properties and
+ * omitted NoPanic, a panic is only mentioned.
  */
 export function decideAboutPanics<Task extends TaskRequirements>(
   tasks: readonly Task[],
 ): readonly Task[] {
-  const asked = tasks.filter(({ role }) => role !== "shortcut");
-  if (asked.some(({ properties }) => properties.includes("NoPanic"))) return tasks;
+  const requested = tasks.filter(({ role }) => role !== "shortcut");
+  if (requested.some(({ properties }) => properties.includes("NoPanic"))) return tasks;
   return tasks.map(toleratePanics);
 }
 
@@ -67,15 +83,20 @@ export const toleratePanics = <Task extends TaskRequirements>(task: Task): Task 
   tolerates: [...(task.tolerates ?? []), "unrecordedPanic"],
 });
 
-/** Tests whether a conclusion becomes a result. It does unless it is skipped, or its suspicion is tolerated. */
+/**
+ * Tests whether a conclusion becomes a result. It does not if its property is skipped, or if it is
+ * an unconfirmed violation that the task tolerates.
+ */
 export function isReported(task: TaskRequirements, { finding, suspicion }: Conclusion): boolean {
   if (task.skipped.includes(finding.property.name)) return false;
   return suspicion === undefined || !task.tolerates?.includes(suspicion.kind);
 }
 
 /**
- * Tests whether a property fails, or seems to, by the livelock that the user has left out with `--skip`. That is
- * so if a worst case is unbounded. A write that is lost under a leader that lasts has another cause.
+ * Tests whether a property fails, or is suspected to, only because of a livelock that the user has
+ * excluded with `--skip`. For example, a livelock makes every worst case unbounded, and reporting
+ * that would bring the skipped failure back. A write that is lost under a stable leader has a
+ * different cause, and is still reported.
  */
 export function failsBySkippedPrerequisite(
   task: TaskRequirements,
@@ -87,13 +108,16 @@ export function failsBySkippedPrerequisite(
   return isRefutedBy(property, { property: findPrerequisite(property)!, trace: finding.trace });
 }
 
-/** Tests whether a task has a property although `--skip` names its premise. check/skip-reasons.ts says when it does. */
+/**
+ * Tests whether `--skip` names a property's prerequisite. check/skip-reasons.ts says when a task
+ * checks the property anyway.
+ */
 export function hasSkippedPrerequisite(
   { skipped }: Pick<TaskRequirements, "skipped">,
   property: Property,
 ): boolean {
-  const premise = findPrerequisite(property);
-  return premise !== undefined && skipped.includes(premise.name);
+  const prerequisite = findPrerequisite(property);
+  return prerequisite !== undefined && skipped.includes(prerequisite.name);
 }
 
 export const afterSkippedLivelock: Decision = {
@@ -131,12 +155,13 @@ export function decideVerdict(
     case "estimated":
       return { verdict: finding.verdict };
     case "vacuous": {
-      // A design may have no transfers.
+      // A design need not support leadership transfers.
       if (finding.property.kind === "transfer" && !mustDecide(task.role))
         return { verdict: "not checked", reason: "the leader accepts no transfer" };
       const reason = vacuityDescriptions[finding.vacuity];
-      // The suite also reads from a sole voter, whose reads can be stale without any other member's term.
-      // Its search says nothing about reads after a change of leader, so it must not outrank one that does.
+      // The suite also reads from a single-voter cluster, whose reads can be stale without any
+      // change of leader. That search says nothing about reads after a change of leader. So it gets
+      // "none found", which does not outrank the verdict of a search that does.
       if (finding.vacuity === "noRelevantRead" && !mustDecide(task.role))
         return { verdict: "none found", reason, isFullySearched: true };
       // If no execution on any network exercises an invariant, the variant never does what that is about.
@@ -151,7 +176,8 @@ export function decideVerdict(
     return { verdict: "unknown", reason: describeReason(suspicion), cause: "suspicion" };
   if (stopReason === "ended") return afterEnd;
 
-  // Only a limit on states is the same on every machine. Any other must not turn a FAIL into a PASS.
+  // A limit on states gives the same result on every machine, but limits on time and memory do not.
+  // A slow machine must not turn a FAIL into a PASS, so those always give "unknown".
   if (isResourceLimit(stopReason)) return afterLimit(stopReason);
   if (run === undefined) return { verdict: "unknown", reason: "no method can decide it here" };
   return decideIncomplete(task, finding, run, describe);
@@ -191,7 +217,7 @@ export const afterLimit = (limit: StopReason): Decision => ({
   cause: limit,
 });
 
-/** A module is valid, but the search cannot begin with it. */
+/** The decision for a valid module for which the search cannot build its initial state. */
 export const afterRefusal = (reason: string): Decision => ({ verdict: "unknown", reason });
 
 export const afterError = (reason: string): Decision => ({
@@ -213,10 +239,12 @@ export const afterCrash = (error: unknown): Decision => ({
 export interface SkipReason {
   readonly reason: string;
   /**
-   * - "skipped": `--skip` names it;
-   * - "notPromised": the variant never claimed it there, as when its quorums need the member that fails;
-   * - "evaded": the module rules out every cluster for this search, and must not pass by doing so;
-   * - "undecidable": the question makes sense, but no method can answer it.
+   * - "skipped": `--skip` names the property.
+   * - "notPromised": the variant does not guarantee it there, as when its quorums need the member
+   *   that fails.
+   * - "evaded": the module excludes every initial state of this search, and must not pass by doing
+   *   so.
+   * - "undecidable": the property applies, but no method can decide it.
    */
   readonly kind: "skipped" | "notPromised" | "evaded" | "undecidable";
 }

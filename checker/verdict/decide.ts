@@ -1,18 +1,21 @@
 /**
- * Adds up results to PASS, FAIL or UNKNOWN, for `check`, `test` and `replay`.
+ * Combines the results of all searches into PASS, FAIL or UNKNOWN, for `check`, `test` and
+ * `replay`.
  *
- * FAIL means that a counterexample was confirmed. PASS means that every required search has finished, and that
- * none has found or suspected a violation. Anything else is UNKNOWN.
+ * FAIL means that a counterexample was confirmed. PASS means that every required search has
+ * finished, and that none has found or suspected a violation. Anything else is UNKNOWN. For
+ * example, if ElectionSafety holds but the search for EventuallyStableLeader ran out of time, the
+ * verdict is UNKNOWN.
  *
- * Only this folder says PASS, and it has every rule that leads there from what the searches have found. Which
- * searches run is the suite's matter. The rules of a check apply in this order, and none can strengthen a claim:
+ * Every rule that leads from the findings to a PASS is in this folder, so that they can be reviewed
+ * together. For `check`, they apply in this order, and none can strengthen a claim:
  *
- *     decide-verdict.ts       what a search's conclusion means, given how much depends on it
- *     roles.ts                which results count, and when a proof spares other searches
- *     gaps.ts, coverage.ts    further results, for what all searches together have left out
- *     decide.ts               the answer
+ *     decide-verdict.ts       what one search's conclusion means, given how much depends on it
+ *     roles.ts                which results count, and when a proof makes other searches unnecessary
+ *     gaps.ts, coverage.ts    further results, for what no search has covered
+ *     decide.ts               the overall verdict
  *
- * For an adapter, real-code.ts takes the place of the first three.
+ * For `test` and `replay` of real code, real-code.ts takes the place of the first three.
  */
 
 import { isAboutSafety, isError, isViolation, verdicts, type PropertyResult } from "./result.ts";
@@ -20,28 +23,33 @@ import { isAboutSafety, isError, isViolation, verdicts, type PropertyResult } fr
 export type OverallVerdict = "pass" | "fail" | "unknown";
 
 /**
- * @param named - The properties that the user has asked for by name. Each must have been put to the test.
- * @returns The answer, and the results that keep it from being a PASS, in their given order.
+ * Decides the overall verdict of one check.
+ *
+ * @param named - The properties that the user has asked for by name. Each must have been exercised.
+ * @returns The verdict, and the results that prevent a PASS, in their given order.
  */
 export function decide<Result extends PropertyResult>(
   results: readonly Result[],
   named: readonly string[] = [],
 ): { answer: OverallVerdict; objections: Result[] } {
-  const standing = results.filter((result) => !isOutranked(result, results));
-  const objections = standing.filter((result) => preventsPass(result, named));
+  const prevailing = results.filter((result) => !isOutranked(result, results));
+  const objections = prevailing.filter((result) => preventsPass(result, named));
   if (objections.some(isViolation)) return { answer: "fail", objections };
   if (objections.length > 0) return { answer: "unknown", objections };
 
-  // What has shown nothing must not pass either. An estimate counts only if it was asked for.
-  const answers = standing.filter(
+  // Nothing prevents a PASS, but at least one result must also support it. An estimate does so only
+  // if the user asked for that property.
+  const counted = prevailing.filter(
     ({ verdict, property }) => verdict !== "estimated" || named.includes(property),
   );
-  if (answers.some(({ verdict }) => verdict !== "vacuous" && verdict !== "not checked"))
+  if (counted.some(({ verdict }) => verdict !== "vacuous" && verdict !== "not checked"))
     return { answer: "pass", objections: [] };
-  return { answer: "unknown", objections: answers.length > 0 ? answers : standing };
+  return { answer: "unknown", objections: counted.length > 0 ? counted : prevailing };
 }
 
-/** Tests whether another search has said more about the same property. Nothing outranks a doubt. */
+/**
+ * Tests whether another result for the same property takes precedence. An "unknown" is always kept.
+ */
 function isOutranked({ property, verdict }: PropertyResult, all: readonly PropertyResult[]) {
   if (verdict === "unknown") return false;
   const rank = verdicts.indexOf(verdict);
@@ -54,7 +62,8 @@ function preventsPass(result: PropertyResult, named: readonly string[]): boolean
     case "unknown":
       return true;
     case "vacuous":
-      // Hardly any scenario exercises all the safety invariants, so only those that the user names must be.
+      // Hardly any scenario exercises all the safety invariants, so one may be vacuous unless the
+      // user has named it.
       return !isAboutSafety(result) || named.includes(result.property);
     case "not checked":
       return named.includes(result.property) && result.cause !== "skipped";
@@ -65,13 +74,16 @@ function preventsPass(result: PropertyResult, named: readonly string[]): boolean
   }
 }
 
-/** Returns the answer to several questions. One FAIL outranks any UNKNOWN. */
-export function combineVerdicts(answers: readonly OverallVerdict[]): OverallVerdict {
-  if (answers.includes("fail")) return "fail";
-  return answers.includes("unknown") ? "unknown" : "pass";
+/** Combines the verdicts of several checks. One FAIL outranks any UNKNOWN. */
+export function combineVerdicts(overallVerdicts: readonly OverallVerdict[]): OverallVerdict {
+  if (overallVerdicts.includes("fail")) return "fail";
+  return overallVerdicts.includes("unknown") ? "unknown" : "pass";
 }
 
-/** Returns the error that takes the place of an answer, as when a module has thrown. A violation outranks it. */
+/**
+ * Returns the error to report instead of a verdict, as when a module has thrown. A confirmed
+ * violation takes precedence over any error.
+ */
 export function findPrevailingError<Result extends PropertyResult>(
   results: readonly Result[],
 ): Result | undefined {

@@ -1,5 +1,6 @@
 /**
- * Keeps a check from passing what none of its searches has put to the test:
+ * Keeps a check from passing if its searches have missed the very thing that it was about. Each
+ * search may be fine by itself, so this adds a result for each such _gap_. For example:
  *
  *     check etcd-3.5.21 --members 5                 the searches are too small for a bug that the release has
  *     check etcd-3.6+no-fsync --scenario rejoin     no member loses power in rejoin
@@ -15,7 +16,10 @@ export interface Expectations {
   /** The reported bugs that it has. Each `description` completes "this release …". */
   readonly knownBugs: readonly { readonly property: string; readonly description: string }[];
   readonly givenRules: readonly GivenRule[];
-  /** For a change: the name of its base, and whether it is a module whose code changes a step. */
+  /**
+   * For a modified variant: the name of its base, and whether it is a module whose code changes a
+   * step.
+   */
   readonly change?: { readonly base: string; readonly isInCode: boolean };
   /** Whether a script has passed the module as an object, so that nothing is known about its statements. */
   readonly isObject: boolean;
@@ -25,11 +29,14 @@ export interface Expectations {
 export interface GivenRule {
   /** Whether it is a suffix, such as "+no-fsync", and not a part of a file. */
   readonly isSuffix: boolean;
-  /** If no scenario has what the rule needs to take effect, a sentence that says so. */
+  /**
+   * A sentence that says why the rule cannot take effect in any of the scenarios. It is absent if
+   * the rule can.
+   */
   readonly idleReason?: string;
 }
 
-/** Returns a result for each thing that the given results have left out. */
+/** Returns a result for each gap that the given results leave. */
 export function listGaps(
   results: readonly MeasuredResult[],
   named: readonly string[],
@@ -37,7 +44,8 @@ export function listGaps(
 ): Gap[] {
   const gaps = assessKnownBugs(results, expected);
 
-  // A check that has ended early should say why, and not list all that it had no time to run.
+  // Look for unexercised code only if the check would pass. One that has ended early should say
+  // why, instead of listing all that it had no time to run.
   if (decide(results, named).answer === "pass") {
     gaps.push(...assessGivenRules(expected));
     if (expected.change) gaps.push(...assessCoverage(results, expected.change.base));
@@ -48,7 +56,10 @@ export function listGaps(
   return gaps;
 }
 
-/** More members or longer timers can hide a known bug. A check of other properties claims nothing about it. */
+/**
+ * Returns an "unknown" for each known bug of the release that the searches did not find, since more
+ * members or longer timers can hide it. A bug is ignored if its property was not checked.
+ */
 function assessKnownBugs(results: readonly PropertyResult[], { knownBugs }: Expectations): Gap[] {
   if (results.some(isViolation)) return [];
   return knownBugs
@@ -64,17 +75,21 @@ function assessKnownBugs(results: readonly PropertyResult[], { knownBugs }: Expe
 }
 
 /**
- * A suffix is a question by itself, so each must be tested. A JSON variant, a module and a scenario file describe
- * a whole library or release, of which no scenario tests every rule. They are UNKNOWN only if nothing else is left.
+ * Reports a rule that the user has given but that cannot take effect in the checked scenarios.
+ *
+ * A user who adds a suffix such as "+no-fsync" is asking about exactly that rule, so the verdict is
+ * "unknown". A JSON variant, a module or a scenario file describes a whole library, and no scenario
+ * tests all of its rules. There, the verdict is "unknown" only if no part of the change can take
+ * effect.
  */
 function assessGivenRules({ givenRules, change }: Expectations): Gap[] {
-  const idle = givenRules.filter(({ idleReason }) => idleReason !== undefined);
-  const idleSuffix = idle.find(({ isSuffix }) => isSuffix);
-  const reason = (idleSuffix ?? idle[0])?.idleReason;
+  const ineffective = givenRules.filter(({ idleReason }) => idleReason !== undefined);
+  const ineffectiveSuffix = ineffective.find(({ isSuffix }) => isSuffix);
+  const reason = (ineffectiveSuffix ?? ineffective[0])?.idleReason;
   if (reason === undefined) return [];
 
-  const described = givenRules.filter(({ isSuffix }) => !isSuffix);
-  const isWholeChange = idle.length === described.length && !change?.isInCode;
-  const verdict = idleSuffix !== undefined || isWholeChange ? "unknown" : "not checked";
+  const rulesFromFiles = givenRules.filter(({ isSuffix }) => !isSuffix);
+  const isWholeChange = ineffective.length === rulesFromFiles.length && !change?.isInCode;
+  const verdict = ineffectiveSuffix !== undefined || isWholeChange ? "unknown" : "not checked";
   return [{ property: codeCoverage, verdict, reason, cause: "idleRule" }];
 }

@@ -1,6 +1,8 @@
 /**
- * Writes results as JUnit XML, so that a CI shows a failure exactly if the answer is not a PASS. The format
- * has no specification, so this follows what its readers need:
+ * Writes results as JUnit XML, with one test case per result. A CI system shows a failure exactly
+ * if the overall verdict is not PASS.
+ *
+ * The format has no specification, so this follows what its readers need:
  *
  *     dorny/test-reporter   throws if a failure has no body, and shows NaN for a missing time
  *     Jenkins               takes a dot in a classname for the end of a Java package
@@ -12,13 +14,16 @@ import { quorateVersion } from "#traces/util/version.ts";
 import { decide } from "./decide.ts";
 import type { PropertyResult } from "./result.ts";
 
-/** The results that make one answer. */
+/** The results behind one overall verdict, such as those of one variant. */
 export interface ResultGroup {
   readonly label: string;
   readonly results: readonly WordedResult[];
   /** See {@link decide}. */
   readonly named?: readonly string[];
-  /** The best that the engine can say. Whatever else allows a PASS is shown as skipped. */
+  /**
+   * The verdict that counts as a successful test case. Any other that allows a PASS is shown as
+   * skipped.
+   */
   readonly success: "holds" | "none found";
 }
 
@@ -27,9 +32,9 @@ export interface WordedResult extends PropertyResult {
   readonly title?: string;
   /** One line, which is shown unless it is a success. */
   readonly message: string;
-  /** Is shown if it is a failure. */
+  /** The body of the failure, if the case fails. */
   readonly details?: string;
-  /** Is always shown. */
+  /** The text for `<system-out>`, which is written for every outcome. */
   readonly output?: string;
 }
 
@@ -39,7 +44,10 @@ interface TestCase {
   readonly outcome: "success" | "failure" | "skipped";
 }
 
-/** One search decides several properties, so only the whole command has a time. */
+/**
+ * Formats a JUnit document. Only the whole command has a time, because one search decides several
+ * properties.
+ */
 export function formatResultsAsJunit(groups: readonly ResultGroup[], seconds: number): string {
   const cases = groups.flatMap(listCases);
   const count = (wanted: TestCase["outcome"]) =>

@@ -1,11 +1,13 @@
 /**
- * Defines what every engine hands over: a list of results, each with a verdict about one property.
+ * Defines the results that model checking and the testing of real code both produce. Each is a
+ * verdict about one property, and a property has one result for each search:
  *
  *     ElectionSafety          none found
  *     ElectionSafety          holds
  *     EventuallyStableLeader  unknown      the search reached the time limit
  *
- * An engine adds what it likes, such as a trace or the name of a search. No rule can read that.
+ * decide.ts combines them into PASS, FAIL or UNKNOWN. A tool may add fields, such as a trace or the
+ * name of a search, but the overall verdict depends only on those defined here.
  */
 
 import type { StopReason } from "#checker/core/explore/limits.ts";
@@ -19,23 +21,26 @@ export interface PropertyResult {
   readonly cause?: ResultCause;
 }
 
-/** A result that says why something has no answer. */
+/** A result that says why something was not decided. */
 export interface Gap extends PropertyResult {
   readonly verdict: "unknown" | "not checked";
   readonly reason: string;
 }
 
-/** Of several results about one property, the one whose verdict comes first here stands for all. */
+/**
+ * The verdicts, in order of precedence. If a property has several results, the first of these
+ * represents them all.
+ */
 export const verdicts = [
   // The judge, or a replay of real code, has confirmed a counterexample.
   "violated",
-  // An answer is needed and missing, or a violation is suspected.
+  // A required search did not decide the property, or a violation is suspected.
   "unknown",
   // A proof or a complete search has covered every execution within the bounds.
   "holds",
   // A simulation has measured it.
   "estimated",
-  // A search was complete, but none of its executions puts the property to the test.
+  // A search was complete, but none of its executions exercises the property.
   "vacuous",
   // A search has done all that it was meant to, but could not have ruled out a violation.
   "none found",
@@ -44,7 +49,10 @@ export const verdicts = [
 ] as const;
 export type Verdict = (typeof verdicts)[number];
 
-/** The reasons for a missing answer on which other code depends. */
+/**
+ * Why a property was not decided, for the cases that code needs to tell apart. `reason` has the
+ * text for the user.
+ */
 export type ResultCause =
   | StopReason
   // There are signs of a violation, but no counterexample.

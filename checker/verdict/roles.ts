@@ -1,44 +1,74 @@
-/** Says how much depends on a task. The suite gives each task its role. */
+/**
+ * Defines how much each task counts toward the verdict of a check. The suite gives each task a
+ * _role_.
+ *
+ * For example, an exhaustive search of a small scenario is `required`: if it cannot finish, the
+ * check is UNKNOWN. A random search is an `attempt`: it can never cover everything, so the check
+ * may pass once it has taken its steps without finding a violation.
+ */
 
 import { isAboutSafety, type PropertyResult } from "./result.ts";
 
-interface Duties {
-  /** If not, it may give up once it has reached its size, and the check can still pass. */
+interface RolePolicy {
+  /**
+   * Whether the task must decide its properties. If not, it may stop at its size limit, and the
+   * check can still pass.
+   */
   readonly mustDecide: boolean;
-  /** Which of its results count towards the answer. The others are only shown. */
+  /**
+   * Tests whether a result of the task counts toward the verdict. The other results are only
+   * displayed.
+   */
   readonly counts: (result: PropertyResult) => boolean;
 }
 
 const always = () => true;
 const never = () => false;
-const ifRefuted = ({ verdict }: PropertyResult) => verdict === "violated" || verdict === "unknown";
+const isViolatedOrUnknown = ({ verdict }: PropertyResult) => verdict === "violated" || verdict === "unknown";
 
 // prettier-ignore
-const duties = {
+const policies = {
   /** A search that has to finish. */
   required:     { mustDecide: true,  counts: always },
-  /** One that does not, such as a random search or a proof. */
+  /** A search that need not finish, such as a random search or a proof. */
   attempt:      { mustDecide: false, counts: always },
-  /** It has to finish, but its "holds" is about something else, such as a rollout's new variant by itself. */
-  prerequisite: { mustDecide: true,  counts: ifRefuted },
-  /** An attempt at something else, or at only some of the executions that were asked about. */
-  refuter:      { mustDecide: false, counts: ifRefuted },
-  /** The comparison of a change with its base. A panic in it counts like any other. */
+  /**
+   * A search that has to finish, but whose "holds" is about something else, such as the new variant
+   * of a rolling upgrade by itself.
+   */
+  prerequisite: { mustDecide: true,  counts: isViolatedOrUnknown },
+  /**
+   * A search that only looks for bugs, because it covers something else or only some of the
+   * requested executions.
+   */
+  refuter:      { mustDecide: false, counts: isViolatedOrUnknown },
+  /**
+   * The comparison of a modified variant with its base. Only a safety violation in it counts, such
+   * as a panic.
+   */
   advice:       { mustDecide: false, counts: isAboutSafety },
-  /** A search of the base, which neither excuses a violation nor adds one. */
+  /**
+   * A search of the base variant. Its results explain a violation, but neither excuse nor add one.
+   */
   baseline:     { mustDecide: false, counts: never },
-  /** A proof that was not asked for, and runs only to subsume its fallbacks. */
+  /**
+   * A proof that was not requested. It runs only because, if it succeeds, slower searches can be
+   * skipped.
+   */
   shortcut:     { mustDecide: false, counts: never },
-} as const satisfies Record<string, Duties>;
+} as const satisfies Record<string, RolePolicy>;
 
-export type TaskRole = keyof typeof duties;
+export type TaskRole = keyof typeof policies;
 
-export const mustDecide = (role: TaskRole): boolean => duties[role].mustDecide;
+export const mustDecide = (role: TaskRole): boolean => policies[role].mustDecide;
 
 export const countsForVerdict = (role: TaskRole, result: PropertyResult): boolean =>
-  duties[role].counts(result);
+  policies[role].counts(result);
 
-/** Tests whether the results of a proof, or of another attempt, let a check pass without its fallbacks. */
+/**
+ * Tests whether the results of a proof or another attempt make its _fallbacks_ unnecessary: the
+ * searches that would run if it failed.
+ */
 export const subsumesFallbacks = (results: readonly PropertyResult[]): boolean =>
   results.length > 0 &&
   results.every(({ verdict }) => verdict === "holds" || verdict === "vacuous");

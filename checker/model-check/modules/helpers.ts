@@ -1,6 +1,14 @@
 /**
- * The functions that a variant module can import from "quorate". All are pure. Those that take a
- * result return a new one, which keeps the messages and events so far.
+ * The helpers that a variant module can import from "quorate". All are pure. Those that take the
+ * result of a step return a new result, which keeps the messages and events so far. That lets a
+ * module add to what its base does:
+ *
+ *     const result = base(node, input, rules);
+ *     return send(result, 2, "MsgTimeoutNow");
+ *
+ * Nothing type-checks a module, so each helper validates its arguments (see step/helper-calls.ts).
+ * The casts convert between the public types, which have plain numbers, and the model's branded
+ * ones.
  */
 
 import { isPlainObject } from "es-toolkit";
@@ -86,8 +94,8 @@ export function truncateLog(node: Pick<VariantNode, "log">, index: number): Vari
 }
 
 /**
- * Returns the entries after an index, as the runs that a `MsgApp` with that `index` carries. The entries must
- * not have been compacted.
+ * Returns the entries after an index, in the form in which a `MsgApp` with that `index` carries
+ * them: as _runs_ of consecutive entries with one term. The entries must not have been compacted.
  */
 export function entriesAfter(node: Pick<VariantNode, "log">, index: number): Message["entries"] {
   assertArgument("entriesAfter", "node", node);
@@ -97,9 +105,11 @@ export function entriesAfter(node: Pick<VariantNode, "log">, index: number): Mes
 }
 
 /**
- * Returns the log with `entries`, which are runs that begin after `index`. Entries that the log already has
- * stay. One with another term is dropped, with all that follow it (Raft §5.3). The caller decides whether the
- * entry at `index` matches, which must be in the log, or be the last compacted one.
+ * Returns the log with `entries` appended after `index`. Entries that the log already has are kept.
+ * An entry with a different term is replaced, and all that follow it are dropped (Raft §5.3).
+ *
+ * @param index - It must be in the log, or be the last compacted index. The caller is responsible
+ *   for checking that the entry there matches.
  */
 export function appendEntries(
   node: Pick<VariantNode, "log">,
@@ -151,6 +161,7 @@ export function ignore<Own>(node: VariantNode<Own>): VariantStepResult<Own> {
   return { node, sent: [], events: [] };
 }
 
+/** The fields that a node or a message may lack, and that a module may still set. */
 const optionalFields = ["applied", "isApplyPaused", "reads", "own", "membership"];
 
 function assertFields(
@@ -299,6 +310,7 @@ export function deliverToSelf<R extends Result>(
   );
 }
 
+/** Runs a handler of the built-in protocol on a result's node, and adds its output to that result. */
 function continueStep<R extends Result>(
   name: HelperName,
   result: R,
@@ -316,7 +328,8 @@ function continueStep<R extends Result>(
     runStepUnfrozen(before, rules as RaftRules, (raft) => {
       handler(raft);
       logLeaderChange(raft, before, { kind: "tick", fires: false, draws: "open" });
-      // A change of role leaves the new timeout undrawn.
+      // A change of role resets the election timeout, but leaves its value open. Use the input's
+      // first random timeout.
       if (raft.node.timeoutOpen)
         Object.assign(raft.node, { timeout: input.draws[0], timeoutOpen: false });
     });

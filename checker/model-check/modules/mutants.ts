@@ -1,6 +1,10 @@
 /**
- * The mutants: built-in variant modules, each with one deliberate bug that a property must catch.
- * Each wraps the step of the reference model, and falsifies its arguments or its result.
+ * Defines the _mutants_: built-in variants with one deliberate bug each. For example, in
+ * mutant:vote-not-kept-over-restart a member forgets its vote when it restarts, and so can vote
+ * twice in a term. The mutants show that each property can catch the bug that it is meant for.
+ *
+ * A mutant is written like a user's module. It wraps the correct step, `base`, and falsifies the
+ * arguments or the result.
  */
 
 import type { SafetyInvariantName } from "#checker/core/properties/properties.ts";
@@ -30,7 +34,10 @@ import { isMessage, update } from "./helpers.ts";
 import type { ModuleStep, VariantModule } from "./types.ts";
 
 interface Mutant extends RaftVariant {
-  /** Its identity in traces. It is fixed, so that it is the same in the sources, a bundle and a page. */
+  /**
+   * Identifies the mutant in traces. It is a constant, because a hash of the code would differ
+   * between the sources, the bundle and the playground.
+   */
   readonly hash: string;
   /** The property that the mutant violates. */
   readonly caughtBy: SafetyInvariantName | "StepDowns:0";
@@ -43,7 +50,10 @@ const forgetOnRestart =
   (node, input, rules, base) =>
     base(input.kind === "restart" ? { ...node, ...lost } : node, input, rules);
 
-/** Replaces fields of some messages before the member handles them. It logs their real fields. */
+/**
+ * Returns a step that misreads some fields of incoming messages. Its log lines still show the real
+ * values.
+ */
 const misread =
   (
     types: MessageType[],
@@ -72,6 +82,7 @@ const afterAccepting =
     return isAccepted ? update(result, edit(result.node, input.message)) : result;
   };
 
+/** Elects and commits with one member less than a majority. */
 const useMinorityQuorum: ModuleStep = (before, input, rules, base) => {
   const result = base(before, input, rules);
   const { node } = result;
@@ -251,7 +262,10 @@ const definitions = [
   },
 ] satisfies MutantDefinition[];
 
-/** Each invariant needs a mutant. NoPanic has the tests' tripwires instead. */
+/**
+ * The invariants that no mutant violates. The `satisfies` below fails to compile unless there are
+ * none. NoPanic is exempt, because the tests seed panics themselves.
+ */
 type Uncaught = Exclude<SafetyInvariantName, (typeof definitions)[number]["caughtBy"] | "NoPanic">;
 
 export const mutantVariants: readonly Mutant[] = (
@@ -278,10 +292,10 @@ export function findMutantStep(hash: string): ModuleStep | undefined {
 /** Returns the mutant with this hash in the form in which a user would write it, if there is one. */
 export function findMutantModule(hash: string): VariantModule<unknown> | undefined {
   const step = findMutantStep(hash);
-  // Its rules are in `mutantVariants`, so this name only stands for the built-in step.
+  // `extends` only selects the built-in step here. The mutant's real rules are in `mutantVariants`.
   return step && ({ extends: "etcd-3.4", step } as unknown as VariantModule<unknown>);
 }
 
-/** Tests whether the rules refer to a module that is not a mutant, of which nothing is known. */
+/** Tests whether the rules refer to a user's module, as opposed to a mutant or no module. */
 export const hasUserModule = ({ module }: VersionRules): boolean =>
   module !== undefined && findMutantModule(module) === undefined;

@@ -1,4 +1,8 @@
-/** The public types for writing a variant module. */
+/**
+ * The public types for writing a variant module, which is a modification of Raft written in code.
+ * Start with `VariantModule`, near the end of this file. It has an example, and lists everything
+ * that a module can declare.
+ */
 
 import type { UserProperty } from "#checker/core/properties/user-code/user-property.ts";
 import type { OptionalFeature } from "#model/cluster/variants/unsupported.ts";
@@ -31,10 +35,12 @@ export type VariantNode<Own = VariantModuleState> = Unbranded<
 > & { readonly own: Own };
 
 /**
- * The input of a step: a tick, a message, a client request, a restart, the late application of
- * entries, or one of the kinds `Input` that the module declares. `draws` holds independent random election timeouts from `electionTick` to
- * `2 * electionTick - 1`, and is the only source of randomness that a module may use. The checker
- * tries every possible value of each draw that the module reads.
+ * The input of a step: a tick, a message, a client request, a restart, the delayed application of
+ * entries, or one of the kinds `Input` that the module declares.
+ *
+ * `draws` holds independent random election timeouts from `electionTick` to `2 * electionTick - 1`.
+ * It is the only source of randomness that a module may use. The checker tries every possible value
+ * of each draw that the module reads.
  */
 export type VariantStepInput<Input extends string = never> = (
   | Unbranded<Exclude<NodeInput, { kind: "input" }>>
@@ -56,7 +62,7 @@ export type VariantStepResult<Own = VariantModuleState> = {
 type VariantStepOutput<Own = VariantModuleState> = Omit<VariantStepResult<Own>, "events"> &
   Partial<Pick<VariantStepResult<Own>, "events">>;
 
-/** How one member begins. */
+/** The initial state of one member, as returned by a module's `init`. */
 export interface VariantStart<Own = VariantModuleState> {
   /** All of `node.own`. Default: the declared `own`. */
   readonly own?: Own;
@@ -94,9 +100,10 @@ export interface VariantModule<
    */
   readonly rules?: Partial<Omit<VersionRules, "module" | "unsupported">>;
   /**
-   * Experimental. What the library lacks, which the suite then neither generates nor demands. "membership"
-   * stands for membership changes and learners, and also leaves out a sole voter and late application.
-   * "duplicates" says that its transport delivers each message at most once.
+   * Experimental. The features that the library lacks, which the default check then neither
+   * generates nor requires. "membership" stands for membership changes and learners, and also omits
+   * single-voter clusters and the delayed application of entries. "duplicates" says that the
+   * transport delivers each message at most once.
    */
   readonly unsupported?: readonly OptionalFeature[];
   /** The variant's name in reports. It defaults to the name of the file. */
@@ -133,12 +140,18 @@ export interface VariantModule<
   readonly timing?: { readonly skew: number; readonly delay?: number };
   /** When and in which order the server writes. With this field, a default check has power losses. */
   readonly storage?: Storage<VariantNode<Own>, VariantWrite<Own>, Unbranded<Message>>;
-  /** The design's own invariants. They join Raft's in every check that names no property. */
+  /**
+   * Invariants of the module's own. They are checked along with Raft's, unless the user names
+   * specific properties.
+   */
   readonly invariants?: readonly Omit<UserProperty, "eventually">[];
   /**
-   * Tests whether the design can begin as this cluster. No search starts from one that it excludes, and
-   * the report counts those. It must be a pure function. It runs before `init`, so a module that has one
-   * must not read `own` here.
+   * Tests whether a cluster is a possible initial state. Use it to rule out states that your design
+   * cannot have, such as a witness that leads. No search begins in an excluded state, and the
+   * report counts them.
+   *
+   * It must be a pure function. It runs before `init`, so a module with an `init` must not read
+   * `own` here.
    */
   allowsStart?(nodes: readonly VariantNode<Own>[], rules: VariantRules): boolean;
   /**

@@ -1,4 +1,11 @@
-/** Builds the variant that `check NEW --from OLD` checks, and refuses the changes that it cannot model. */
+/**
+ * Builds the variant for a rolling upgrade, as in `check etcd-3.6 --from etcd-3.5`. Each member of
+ * that variant runs either the old or the new version (see modules/loading/join-variants.ts).
+ *
+ * Some differences cannot be mixed in one cluster, because the model applies them outside a
+ * member's step. Such an upgrade is rejected, since the check would not cover what the user asked
+ * for.
+ */
 
 import { isEqual } from "es-toolkit";
 
@@ -26,7 +33,7 @@ export function buildRollout(from: RaftVariant, to: RaftVariant): RaftVariant {
     name: `${rollout.from.name}-to-${to.name}`,
     description: `the rolling upgrade from ${rollout.from.name} to ${to.name}`,
     rules: joinRules(rollout),
-    // The searches then leave out what the model lacks of an early release.
+    // Use the earlier release, so that the searches skip the features that the model lacks for it.
     release: selectEarlier(from.release, to.release),
     base: to,
     rollout,
@@ -37,10 +44,11 @@ const mixedTimersAdvice =
   "A rolling upgrade cannot change timers. To check a mix of timers, leave out --from and give some members their own, as in --election-timeout 5s --set mn-1.election-timeout=1s";
 
 /**
- * The model reads these rules of the server outside a member's step, where it does not know its version. So all
- * members follow the new variant in them, and a note of rollout-lines.ts says so.
+ * The rules that the model applies outside a member's step, where it does not know the member's
+ * version. All members follow the new variant in these, and the output says so (see
+ * rollout-lines.ts). Each text completes "how members …".
  */
-const sharedRules: Partial<Record<string, string>> = {
+const sharedRuleDescriptions: Partial<Record<string, string>> = {
   restartTicks: "advance their timers after a restart",
   repeatedRead: "retry reads",
 };
@@ -50,11 +58,12 @@ function findProblem(from: RaftVariant, to: RaftVariant): string | null {
   if (differing.length === 0 && from.rules.module === to.rules.module)
     return `${to.name} has the same rules, so there is nothing to roll out. ${mixedTimersAdvice}`;
 
-  const habits = differing.flatMap((name) => sharedRules[name] ?? []);
-  if (habits.length === differing.length && from.rules.module === to.rules.module)
-    return `the variants differ only in how members ${formatList(habits)}, which a rolling upgrade cannot mix. Check each by itself`;
+  const sharedBehaviors = differing.flatMap((name) => sharedRuleDescriptions[name] ?? []);
+  if (sharedBehaviors.length === differing.length && from.rules.module === to.rules.module)
+    return `the variants differ only in how members ${formatList(sharedBehaviors)}, which a rolling upgrade cannot mix. Check each by itself`;
 
-  // A module may rely on that rule, as a lease does, and would be blamed for what the other variant's causes.
+  // A module may rely on the timer advance, as a lease does. It would be blamed for a violation
+  // that the other variant's setting causes.
   if (differing.includes("restartTicks") && (from.rules.module ?? to.rules.module) !== undefined)
     return "all members must advance their timers after a restart in the same way, if one of them runs a module. Give +no-tick-advance to both variants";
 
@@ -68,18 +77,19 @@ function findProblem(from: RaftVariant, to: RaftVariant): string | null {
   if (changesMembershipRules)
     return "all members must make membership changes in the same way. Give +joint or +append-time to both variants or to neither";
 
-  const [old, next] = [findModule(from.rules), findModule(to.rules)];
+  const [old, newer] = [findModule(from.rules), findModule(to.rules)];
   const input = Object.keys(old?.inputs ?? {}).find(
-    (name) => next?.inputs?.[name] && !isEqual(old?.inputs?.[name], next.inputs[name]),
+    (name) => newer?.inputs?.[name] && !isEqual(old?.inputs?.[name], newer.inputs[name]),
   );
   if (input !== undefined)
     return `the variants declare the input ${input} differently. Give it another name in one of them`;
-  if (versionField in { ...old?.own, ...next?.own })
+  if (versionField in { ...old?.own, ...newer?.own })
     return `a rolling upgrade needs the field own.${versionField} for itself. Give the module's another name`;
   return null;
 }
 
 function selectEarlier(a: Release | undefined, b: Release | undefined): Release | undefined {
+  // A release without a patch number stands for the latest patch, so it sorts last.
   if (a === undefined || b === undefined) return a ?? b;
   const format = ({ minor, patch = 999 }: Release) => `${minor}.${patch}`;
   return format(a).localeCompare(format(b), "en", { numeric: true }) < 0 ? a : b;

@@ -20,7 +20,8 @@ interface Cluster {
 /**
  * Returns a clause for each contradiction, such as "term 151 has two leaders".
  *
- * @param knownCommit - The entries up to this index are taken to be committed, whoever could be elected.
+ * @param knownCommit - The entries up to this index are assumed to be committed, so we do not test
+ *   whether a member that lacks them could be elected.
  */
 export function listContradictions(cluster: Cluster, knownCommit: number): string[] {
   const leaders = cluster.members.filter(({ role }) => role === "leader");
@@ -41,14 +42,17 @@ function* checkCommit(member: InitialMemberSpec, cluster: Cluster, knownCommit: 
   // As in Figure 8 of the Raft paper, an entry on a majority can still be overwritten.
   const isElectable = (candidate: WithLog) =>
     isMajority(cluster, (voter) => !isAhead(voter, candidate));
-  const rival = cluster.members.find(
+  const competitor = cluster.members.find(
     (other) => !hasCommittedEntries(other, member) && isElectable(other),
   );
-  if (rival)
-    yield `${rival.name} could be elected without the entries that ${member.name} has committed`;
+  if (competitor)
+    yield `${competitor.name} could be elected without the entries that ${member.name} has committed`;
 }
 
-/** A member follows or votes for another only in that one's term, and never votes for a stale log. */
+/**
+ * A member follows or votes for another only in a term that the other has reached, and never votes
+ * for a stale log.
+ */
 function* checkSupport(member: InitialMemberSpec, { members }: Cluster) {
   const { name, term } = member;
   const leader = members[member.lead - 1];
@@ -59,8 +63,8 @@ function* checkSupport(member: InitialMemberSpec, { members }: Cluster) {
   }
 
   // Entries of the current term may have arrived after the vote.
-  const hasLogOfVote = lastGivenTermOf(member) < term;
-  if (candidate?.term === term && hasLogOfVote && isAhead(member, candidate))
+  const isLogUnchangedSinceVote = lastGivenTermOf(member) < term;
+  if (candidate?.term === term && isLogUnchangedSinceVote && isAhead(member, candidate))
     yield `${name} has voted for ${candidate.name}, whose log is behind its own`;
 }
 
@@ -80,7 +84,10 @@ function* checkElection({ term, lead }: InitialMemberSpec, cluster: Cluster) {
     yield `no majority has voted for ${leader.name} in term ${term}`;
 }
 
-/** A leader has every entry of its term, and all that was committed up to that term. It commits first. */
+/**
+ * A leader has every entry of its term, and everything that was committed up to that term. No
+ * follower commits its entries before it does.
+ */
 function* checkAgainstLeader(member: InitialMemberSpec, leader: InitialMemberSpec) {
   const { name, log, commit } = member;
   if (log.some(({ term, last }) => term === leader.term && term !== termInSpec(leader, last)))

@@ -1,8 +1,11 @@
 /**
- * Finds the rules that cannot take effect in a scenario, because it lacks what they are about. For example,
- * `fsync: "never"` matters only in a power loss. A PASS in rejoin would seem to clear it, although none was tried.
+ * Finds the rules that cannot take effect in a scenario. For example, `fsync: "never"` matters only
+ * if a member loses power, and none does in the scenario rejoin. A PASS there would suggest that
+ * the rule is safe, although it was never exercised.
  *
- * Each test errs on the side of the scenario: a rule that it lets through may still make no difference there.
+ * So each such rule has an _occasion_: the event or setting that it needs. The tests are
+ * conservative. They report an occasion as missing only if it cannot occur, so a rule that they
+ * accept may still make no difference.
  */
 
 import { listMemberSpecs } from "#model/cluster/scenarios/initial-state.ts";
@@ -16,13 +19,13 @@ import { supports, type OptionalFeature } from "#model/cluster/variants/unsuppor
 import { findModule } from "#model/cluster/variants/variant-modules.ts";
 import type { VersionRules } from "#model/raft/rules.ts";
 
-/** What a rule is about. */
+/** An event or a setting without which a rule has no effect. */
 export interface Occasion {
   /** Completes "it has no effect without …". */
   readonly noun: string;
-  /** The options of a check that has it. */
+  /** The options to suggest to the user, with which a check would have the occasion. */
   readonly options: string;
-  /** No check has it for a variant that declares this unsupported. */
+  /** If a variant declares this feature unsupported, no check has the occasion. */
   readonly feature?: OptionalFeature;
   readonly mayOccur: (setup: ModelSetup) => boolean;
 }
@@ -54,7 +57,8 @@ const jointChange: Occasion = {
   mayOccur(setup) {
     const { budgets, steps = [], cluster = [] } = setup.scenario;
     const logged = cluster.flatMap(({ log }) => log.flatMap(({ change }) => change ?? []));
-    // To demote a voter needs the rule too, so only the steps of a plain replacement are sure not to.
+    // Demoting a voter needs the rule too. So any change that the scenario spells out may need it,
+    // and only the named steps of a member replacement are sure not to.
     const hasOwnChange = [...steps, ...logged].some((change) => typeof change === "object");
     return hasOwnChange || Boolean(budgets.reconfigurations) || mayProposeChanges(setup);
   },
@@ -75,7 +79,7 @@ const snapshot: Occasion = {
 const transfer: Occasion = {
   noun: "a transfer",
   options: "--scenario partition --set transfers=1",
-  // A module may hand over by itself.
+  // A module may start a leadership transfer by itself.
   mayOccur: ({ variant, scenario }) =>
     Boolean(scenario.budgets.transfers) || variant.rules.module !== undefined,
 };
@@ -83,7 +87,7 @@ const transfer: Occasion = {
 const restart: Occasion = {
   noun: "a restart",
   options: "--scenario rejoin",
-  // A member that is added starts once, which needs no budget.
+  // A newly added member starts like a restarted one, without using the budget for restarts.
   mayOccur: (setup) =>
     setup.scenario.budgets.restarts > 0 ||
     listSpecs(setup).some(({ condition }) => condition === "restarted") ||
@@ -99,7 +103,8 @@ const readAfterRemoval: Occasion = {
 const fullWindow: Occasion = {
   noun: "a full window of appends",
   options: "a scenario file that sets maxInflight",
-  // Only single entries, or a module's own appends, can fill the usual window.
+  // The default window fills up only if each append has a single entry, or a module sends appends
+  // of its own.
   mayOccur: ({ variant, scenario }) =>
     scenario.maxInflight !== undefined ||
     scenario.oneEntryPerAppend ||
@@ -142,7 +147,10 @@ const occasionByRule: Partial<Record<keyof VersionRules, Occasion>> = {
   lease: checkQuorum,
 };
 
-/** Returns what a rule is about if none of some models has that, and otherwise undefined. */
+/**
+ * Returns the occasion that a rule needs if it can occur in none of the models, and otherwise
+ * undefined.
+ */
 export function findMissingOccasion(
   rule: string,
   setups: readonly ModelSetup[],
@@ -151,19 +159,27 @@ export function findMissingOccasion(
   return occasion && !setups.some(occasion.mayOccur) ? occasion : undefined;
 }
 
-/** Returns what a rule is about if a variant has declared that unsupported, and otherwise undefined. */
+/**
+ * Returns the occasion that a rule needs if the variant has declared it unsupported, and otherwise
+ * undefined.
+ */
 export function findUnsupportedOccasion(rule: string, rules: VersionRules): Occasion | undefined {
   const occasion = occasionByRule[rule as keyof VersionRules];
   return occasion?.feature && !supports(rules, occasion.feature) ? occasion : undefined;
 }
 
-/** A module may pass the setting to its base. */
+/**
+ * Tests whether any member may run with a setting on. A module always may, because its step can
+ * pass the setting to `base`.
+ */
 const mayHaveSetting = (setup: ModelSetup, name: "preVote" | "checkQuorum"): boolean =>
   setup.variant.rules.module !== undefined ||
   resolveMemberRules(resolveSetupRules(setup), setup.scenario).some((rules) => rules[name]);
 
 const listSpecs = (setup: ModelSetup) => listMemberSpecs(resolveSetupRules(setup), setup.scenario);
 
-/** A module's own input may lead it to propose one. */
+/**
+ * Tests whether a module has custom inputs, to which it may react by proposing a membership change.
+ */
 const mayProposeChanges = ({ variant }: ModelSetup): boolean =>
   findModule(variant.rules)?.inputs !== undefined;

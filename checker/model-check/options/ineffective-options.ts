@@ -53,7 +53,10 @@ export function rejectIneffectiveOptions(setup: ModelSetup, given: ModelOptions)
   rejectOverriddenOptions(scenario, given, reject);
 }
 
-/** Rejects a model that would answer for one release with the rules of another. */
+/**
+ * Rejects a model for which quorate lacks the release's own rules, and would have to use those of
+ * another release.
+ */
 export function rejectBorrowedRules(setup: ModelSetup, duplicatesReads: boolean): void {
   const borrowed = findBorrowedRules(setup, duplicatesReads);
   if (borrowed !== null)
@@ -68,11 +71,12 @@ function rejectUnusableBudgets(setup: ModelSetup, reject: Reject): void {
   const inherited = builtInScenarios.find(({ name }) => name === start)?.budgets;
   for (const [name, problem] of findUnusableBudgets(setup)) {
     const count = budgets[name];
-    // A power loss is all that its built-in scenario is about, so that one must be usable too.
+    // An inherited budget may be unusable, except for power losses: they are the whole point of the
+    // scenario that has them.
     if (count === undefined || (count === inherited?.[name] && name !== "powerLosses")) continue;
-    // The budgets of timers apply only when timers can fire at any time. When clocks drive the
-    // timers, such a budget would be silently ignored, so reject it even if it is 0.
-    // With free timers, the same goes for the limit on the campaigns of an isolated member.
+    // Some budgets do not apply to the kind of timers at all, so reject them even if they are 0.
+    // The timer budgets need free timers, which may fire at any time. `soloCampaigns` needs timers
+    // that are driven by clocks.
     const isIgnored =
       setup.searchConfig.network.timers === "free"
         ? name === "soloCampaigns"

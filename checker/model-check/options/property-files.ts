@@ -1,6 +1,7 @@
 /**
- * Finds the properties that a user asks for. In `--property safety,ElectionRounds:2,mine.ts`, the first
- * is a group of built-in properties, the second is a single one, and the third is a file that exports some.
+ * Resolves the properties that a user asks for. For example, `--property
+ * safety,ElectionRounds:2,mine.ts` names a group of built-in properties, a single built-in
+ * property, and a file that exports custom ones.
  */
 
 import { listModuleInvariants } from "#checker/core/variant-steps/loaded-module.ts";
@@ -85,13 +86,16 @@ export function findProperties(
   variant: RaftVariant,
   custom: readonly Property[] = [],
 ): Property[] {
-  const ofUser = [...custom, ...listModuleInvariants(variant)];
+  const userDefined = [...custom, ...listModuleInvariants(variant)];
   return names.flatMap(
-    (name) => ofUser.find((each) => each.name === name) ?? resolveProperties([name]),
+    (name) => userDefined.find((each) => each.name === name) ?? resolveProperties([name]),
   );
 }
 
-/** Tests whether a name in `--skip` means a property. "StepDowns" also means "StepDowns:0". */
+/**
+ * Tests whether a name given to `--skip` matches a property. A name without a bound, such as
+ * "StepDowns", also matches "StepDowns:0".
+ */
 export const matchesName = (given: string, property: string): boolean =>
   property === given || property.startsWith(`${given}:`);
 

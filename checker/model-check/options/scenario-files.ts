@@ -117,8 +117,10 @@ function buildScenario(source: string | object, where: string, tickMs?: number):
 
 export const maxScenarioNameLength = 200;
 
+/** Returns the scenario's name, which defaults to the name of its file. */
 function chooseName(file: ScenarioFile, where: string): string {
-  // With its extension, the name of a file is never that of a built-in scenario.
+  // Keep the extension, so that a file such as rejoin.json does not take the name of a built-in
+  // scenario.
   const fileName = basename(where).replaceAll(/[^\w.-]/g, "_");
   const name = file.name ?? fileName.slice(0, maxScenarioNameLength);
   if (findReservedScenario(name) !== undefined) rejectBuiltInName(name, "scenario", where);
@@ -222,7 +224,8 @@ function extendBase(parsed: ParsedFile, name: string): Scenario {
     findMemberNumber(target, names, `${where}: targets[${i}]`),
   );
   return {
-    // A file on any other base gets the usual properties. Those would pass although a stall costs the leader.
+    // A file normally gets the default properties instead of its base's. But those would pass even
+    // if a stall deposes the leader, so leader-stalls keeps its own.
     ...(base.start === "leader-stalls" ? base : omit(base, ["properties"])),
     ...pickDefined(file, copiedFields),
     name,
@@ -245,9 +248,9 @@ function selectDefaultTargets(
   cluster: readonly InitialMemberSpec[] | undefined,
 ): readonly number[] {
   if (cluster === undefined) return targets;
-  const strikesLeader = start === "leader-crash" || start === "leader-stalls";
-  if (!strikesLeader && !(start === "partition" && hasOwnNames(cluster))) return targets;
-  const role = strikesLeader ? "leader" : "follower";
+  const targetsLeader = start === "leader-crash" || start === "leader-stalls";
+  if (!targetsLeader && !(start === "partition" && hasOwnNames(cluster))) return targets;
+  const role = targetsLeader ? "leader" : "follower";
   const numbers = cluster.map((_, i) => i + 1);
   const selected = numbers.filter((number) => cluster[number - 1]!.role === role);
   return selected.length > 0 ? selected : numbers;

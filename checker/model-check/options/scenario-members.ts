@@ -103,8 +103,8 @@ function findDefaultLead(
 ): string | null {
   if (role === "leader") return name;
   if (condition !== "up" && condition !== "isolated") return null;
-  const [leader, rival] = cluster.filter((other) => other.role === "leader" && other.term === term);
-  return leader !== undefined && rival === undefined ? leader.name : null;
+  const [leader, secondLeader] = cluster.filter((other) => other.role === "leader" && other.term === term);
+  return leader !== undefined && secondLeader === undefined ? leader.name : null;
 }
 
 /** Parses a membership change, whose members are given by name or by number. */

@@ -1,4 +1,8 @@
-/** Defines the options that describe a model. check-options.ts adds those that say what to check in it. */
+/**
+ * Defines the options that describe a model, such as `--members 5` or `--delay 2`: their types,
+ * their schemas, and how each is spelled on the command line. check/check-options.ts adds the
+ * options that say what to check in that model.
+ */
 
 import { difference, kebabCase } from "es-toolkit";
 import Type, { type TSchema } from "typebox";
@@ -79,8 +83,8 @@ export interface ModelOptions extends Partial<Pick<FaultBudgets, BudgetNameWith<
    */
   readonly skew?: number | "async";
   /**
-   * Whether liveness excuses the split votes that random timeouts can end. It applies
-   * only if `delay` is a number. Default: true.
+   * Whether liveness assumes that random timeouts eventually end a series of split votes. It
+   * applies only if `delay` is a number. Default: true.
    */
   readonly fairTimeouts?: boolean;
   /** The members that may fail, by name or number. Default: all, unless the scenario names some. */
@@ -180,7 +184,10 @@ export const modelOptionNames = difference(Object.keys(modelOptionSchemas), [
   "noReduction",
 ]) as Exclude<keyof ModelOptions, "noReduction">[];
 
-/** Each of these describes one scenario, and so limits a check to it. */
+/**
+ * The options that describe a single scenario. Giving any of them replaces the default suite with
+ * that scenario.
+ */
 export const scenarioOptionNames = difference<(typeof modelOptionNames)[number]>(modelOptionNames, [
   ...clusterOptionNames,
   "preVote",

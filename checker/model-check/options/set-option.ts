@@ -127,13 +127,19 @@ function parseSetting(
   return { field, value };
 }
 
-/** A release, as in `newLeader=3.6`, remains text. */
+/**
+ * Parses a boolean or a whole number. Anything else stays text, including a release such as the 3.6
+ * in `newLeader=3.6`.
+ */
 export function parseSettingValue(text: string): Setting["value"] {
   if (text === "true" || text === "false") return text === "true";
   return /^\d+$/.test(text) ? Number(text) : text;
 }
 
-/** Like etcd, this rounds down to whole ticks, and takes a bare number for milliseconds. */
+/**
+ * Parses a timeout and converts it to ticks. Like etcd, it rounds down, and reads a bare number as
+ * milliseconds.
+ */
 function parseTimeoutTicks(text: string, { tickMs }: Scenario, where: string): number {
   const timeoutMs = parseDurationMs(text, "ms");
   if (timeoutMs !== null && timeoutMs >= 2 * tickMs) return Math.floor(timeoutMs / tickMs);

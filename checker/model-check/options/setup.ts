@@ -1,4 +1,11 @@
-/** Builds the model to explore from a variant, a scenario and a search configuration. */
+/**
+ * Builds a model from the names, files and options that the user gives. For example,
+ * `etcd-3.4+prevote --scenario rejoin --delay 2` becomes a `ModelSetup` with three parts:
+ *
+ * - the variant, which says how each member behaves;
+ * - the scenario, which gives the initial state and the fault budgets;
+ * - the search configuration, which describes the network and the bounds.
+ */
 
 import { omit } from "es-toolkit";
 
@@ -106,7 +113,10 @@ export function buildModel(given: string | RaftVariant, options: ModelOptions = 
   };
 }
 
-/** A field stays absent unless its option is given, because its mere presence turns reductions off. */
+/**
+ * Parses the options for the optional fields of a scenario. A field stays absent unless its option
+ * is given, because its mere presence turns some reductions off.
+ */
 function parseOptionalFields(
   options: ModelOptions,
   names: readonly string[],
@@ -125,7 +135,12 @@ function parseOptionalFields(
   return fields;
 }
 
-/** Returns the scenario that the options name, with their timers. An inherited stall needs a budget. */
+/**
+ * Returns the scenario that the options name, with their timers applied.
+ *
+ * Stalls use the budget for partitions. If that is 0, a stall length that the scenario has only
+ * inherited is dropped, so that it is not rejected as an option without effect.
+ */
 export function resolveTimedScenario(options: ModelOptions): Scenario {
   const { scenario: given = "rejoin", heartbeatInterval } = options;
   const scenario = withTimers(resolveScenario(given, heartbeatInterval), options);
@@ -134,7 +149,10 @@ export function resolveTimedScenario(options: ModelOptions): Scenario {
   return isInherited && !mayStall ? omit(scenario, ["pauseTicks"]) : scenario;
 }
 
-/** Ends the name of a built-in scenario whose members get the roles that a module allows (see allowed-clusters.ts). */
+/**
+ * The suffix in the name of a built-in scenario whose members were given other roles to suit a
+ * module (see allowed-clusters.ts).
+ */
 export const rearrangedSuffix = "-rearranged";
 
 /** Resolves the name of a built-in scenario, or the path or contents of a scenario file. */
@@ -257,7 +275,8 @@ function buildSearchConfig(
   }
   const { skew = delay === "async" ? "async" : 1 } = options;
   const overrides: SearchConfigOverrides = {
-    // A channel holds what was sent while its oldest message waited: a few messages for each tick.
+    // A channel must hold everything that is sent while its oldest message is delayed, which is a
+    // few messages per tick.
     ...(typeof delay === "number" &&
       typeof skew === "number" && {
         capacity: defaultSearchConfig.bounds.capacity * (delay + 2 * skew + 1),

@@ -19,7 +19,10 @@ import { parseScenarioDocument } from "./scenario-files.ts";
 
 type Member = Draft<ScenarioFileMember>;
 
-/** The fields in the order in which they are set. Each adjusts those that follow it, to fit its value. */
+/**
+ * The fields that `--set` can change, in the order in which they are applied. Setting one may reset
+ * later ones, so an explicit value for those must come afterward.
+ */
 export const stateFields = [
   "term",
   "index",
@@ -59,7 +62,10 @@ export function changeInitialState(
   return pickDefined(changed, ["cluster", "term", "voters", "learners"]);
 }
 
-/** Lists the values from which a user would start, for an error message. */
+/**
+ * Lists each member's current term and last index in the syntax of `--set`, as examples for an
+ * error message.
+ */
 export function listTermsAndIndexes(cluster: readonly ScenarioFileMember[]): string[] {
   return cluster.map(
     (each) => `  ${each.name}.term=${each.term} ${each.name}.index=${lastGivenIndexOf(each)}`,
@@ -98,7 +104,8 @@ function applyChange(change: StateChange, cluster: readonly Member[], where: str
 function setTerm(member: Member, term: number): void {
   if (member.term === term) return;
   member.term = term;
-  // A vote for another member belongs to the old term. One for itself can be that of a new campaign.
+  // A vote for another member belongs to the old term. A vote for itself can stay, as if it had
+  // campaigned again.
   if (member.vote !== member.name) delete member.vote;
   resetLeadership(member);
 }
@@ -119,18 +126,24 @@ function setRole(member: Member, role: NonNullable<Member["role"]>): void {
   resetLeadership(member);
 }
 
-/** By default, a running member follows the leader of its term. Only a leader tracks its peers. */
+/**
+ * Deletes the fields that depend on who leads, so that they get their defaults when the file is
+ * read again.
+ */
 function resetLeadership(member: Member): void {
   delete member.lead;
   if (member.role !== "leader") delete member.progress;
 }
 
-/** Cuts a log short, or extends it as the longest log that begins with it does. */
+/**
+ * Truncates or extends a member's log to end at `index`. New entries are copied from the longest
+ * log that agrees with it.
+ */
 function setLastIndex(member: Member, index: number, cluster: readonly Member[]): void {
   const end = lastGivenIndexOf(member);
   const extensions = cluster.filter((other) => termInSpec(other, end) === termInSpec(member, end));
   const longest = maxBy(extensions, lastGivenIndexOf) ?? member;
-  // Beyond the end of every log, the last term goes on.
+  // If no log reaches the index, continue with the term of the last entry.
   const term = termInSpec(longest, index) ?? longest.log.at(-1)?.term ?? member.term;
 
   member.log = longest.log.filter(({ last }) => last <= index);
@@ -145,7 +158,10 @@ function setCommit(member: Member, commit: number): void {
     if (member[field] !== undefined) member[field] = Math.min(member[field], commit);
 }
 
-/** A scenario may break a rule on purpose, as after a lost disk. So only what the changes add is an error. */
+/**
+ * Rejects the contradictions that the changes have introduced. Those that the scenario already had
+ * are intended, as after a lost disk.
+ */
 function rejectNewContradiction(before: Scenario, after: Scenario, where: string): void {
   const knownCommit = Math.max(...toCluster(before).members.map(({ commit }) => commit));
   const intended = listContradictions(toCluster(before), knownCommit);

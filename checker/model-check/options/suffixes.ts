@@ -1,4 +1,7 @@
-/** The suffixes that set a rule of a built-in variant, as in "etcd-3.6+no-fsync". */
+/**
+ * Implements the suffixes that change a rule of a variant. For example, "etcd-3.6+no-fsync" is etcd
+ * 3.6 with the rule `fsync: "never"`.
+ */
 
 import { findKey } from "es-toolkit";
 
@@ -25,7 +28,10 @@ import { UsageError } from "#traces/util/usage-error.ts";
 /** Turns CheckQuorum off in a built-in variant, as programs other than etcd may. */
 const noCheckQuorumSuffix = "+no-check-quorum";
 
-/** The rules that tell releases apart. Any other is a setting, and must say below what its suffixes are. */
+/**
+ * The rules that need no suffix, because they only distinguish releases. Every other rule must
+ * appear in `suffixesByRule`, so forgetting a new one is a compile error.
+ */
 type ReleaseRule =
   | Exclude<
       keyof typeof requiredRuleDefinitions,
@@ -76,7 +82,10 @@ export function withSuffix(variant: RaftVariant, suffix: string): RaftVariant {
   );
 }
 
-/** The name that is most similar to "etcd-3.6-checkquorum" turns CheckQuorum off, which may be the opposite. */
+/**
+ * Returns a hint for an unknown name such as "etcd-3.6-checkquorum", or "" if none applies. The
+ * user probably wants CheckQuorum on, but the most similar name that we would suggest turns it off.
+ */
 export const explainCheckQuorum = (unknown: string, variant: RaftVariant | undefined): string =>
   variant?.rules.checkQuorum && /(?<!no.?)check.?quorum/i.test(unknown)
     ? ` For CheckQuorum, use plain ${variant.name}, which already has it.`

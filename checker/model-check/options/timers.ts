@@ -32,7 +32,7 @@ export function withTimers(scenario: Scenario, options: ModelOptions): Scenario 
   if (memberOverrides === undefined || tickMs === scenario.tickMs)
     return { ...scenario, tickMs, electionTick };
 
-  // A member's own timeout keeps its length too.
+  // A member's own timeout also keeps its duration, so it needs a new number of ticks.
   const rescaled = mapValues(memberOverrides, (own) =>
     own.electionTick === undefined
       ? own
@@ -55,11 +55,16 @@ export function countPauseTicks(length: number | Duration, tickMs: number, where
 }
 
 /**
- * Tests whether the length of the election timeout can change a model's executions. Where a timer may
- * expire at any time, it can in two ways only. A module may read it. And a member that starts may
- * fast-forward its timer, by a number of ticks that depends on it, and may campaign on each of them.
+ * Tests whether the length of the election timeout can affect a model's executions.
  *
- * @param member - The ID of the member whose timeout is meant. By default, that of any member is.
+ * It always can if clocks drive the timers. With free timers, which may expire at any time, it
+ * matters in only two cases:
+ *
+ * - A module may read it.
+ * - A member that starts may fast-forward its timer by a number of ticks that depends on the
+ *   timeout, and may campaign on each of those ticks.
+ *
+ * @param member - The ID of the member whose timeout is meant. The default is any member.
  */
 export function dependsOnTimeout(setup: ModelSetup, member?: number): boolean {
   const { scenario, searchConfig } = setup;
@@ -100,7 +105,10 @@ function resolveElectionTick(
   return electionTick ?? countTicks(electionTimeout, tickMs);
 }
 
-/** Like etcd, this rounds a timeout down to whole ticks. */
+/**
+ * Converts a timeout to whole ticks, rounding down as etcd does. Throws a `UsageError` if etcd
+ * would refuse it.
+ */
 function countTicks(timeoutMs: number, tickMs: number): number {
   const advice = `Try ${proposeTimers(timeoutMs)}.`;
   if (timeoutMs > maxServerTimeoutMs)

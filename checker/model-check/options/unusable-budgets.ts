@@ -1,9 +1,11 @@
 /**
- * Finds the budgets that no execution of a model can use. For example, `--restarts 1` is unusable if every
- * member is up and none may crash. Such an option is an error (ineffective-options.ts).
+ * Finds the fault budgets that no execution of a model can use. For example, `--restarts 1` is
+ * unusable if every member is up and none may crash. ineffective-options.ts reports such an option
+ * as an error.
  *
- * Each budget has one function here, which mirrors the condition under which the model enables that event.
- * A *target* is a member that faults may strike.
+ * Each `explainUnusable…` function mirrors the condition under which the model enables that event.
+ * It returns the reason why the budget is unusable, or null if it is usable. A *target* is a member
+ * into which faults may be injected.
  */
 
 import { isLinkUp, knowsLeader, type Member } from "#model/cluster/member.ts";
@@ -44,7 +46,8 @@ export function findUnusableBudgets(setup: ModelSetup): Map<BudgetName, string> 
   const noLeader = canAnyMemberKnowLeader(cluster)
     ? null
     : "no member knows who the leader is, and no member can reach a quorum to be elected";
-  // Otherwise, clocks drive the timers, and nothing counts how often they fire.
+  // Free timers may fire at any time, so budgets limit how often. Timers that are driven by clocks
+  // use no budget.
   const hasFreeTimers = setup.searchConfig.network.timers === "free";
   const reasons: Record<BudgetName, string | null> = {
     crashes: hasRunningTarget(cluster) ? null : noRunningTarget,

@@ -68,8 +68,11 @@ export function findBuiltInVariant(name: string): RaftVariant | null {
 }
 
 /**
- * Lists the release that an unknown name begins with, alone and with each suffix that it accepts. Returns null
- * if there is none. For "etcd-3.6-checkquorum", the most similar built-in name is that of another release.
+ * If an unknown name begins with a release, lists that release alone and with each suffix that it
+ * accepts. Returns null otherwise.
+ *
+ * These are the names to suggest for a typo. Among all built-in names, the closest to
+ * "etcd-3.6-checkquorum" belongs to a different release.
  */
 export function listSameRelease(name: string): RaftVariant[] | null {
   const [release] = /^((etcd-|v)?3\.\d+(\.\d+)?|raft-basic)/.exec(name) ?? [];

@@ -1,6 +1,14 @@
 /**
- * Finds the code that each outcome of a test skips. In `if (isStale) return ignore(node); vote();`, a false test
- * skips the `return`, and a true one skips `vote()`, with any function that only `vote` calls.
+ * Finds the code that each outcome of a condition skips. For example:
+ *
+ *     if (isStale) return ignore(node);
+ *     vote();
+ *
+ * If the condition is false, the `return` is skipped. If it is true, `vote()` is skipped, and so is
+ * any function that only `vote` calls.
+ *
+ * A check must not require code to run if it cannot. constant-options.ts and request-code.ts know
+ * the outcome of some conditions, and use this file to find the code that those make unreachable.
  */
 
 import type { AnyNode, IfStatement, Node, Program, SwitchStatement } from "acorn";
@@ -17,13 +25,19 @@ export interface CodeBranch {
   readonly skipped: readonly Node[];
 }
 
-/** A named function, with the places that use its name in whatever scope. */
+/**
+ * A named function, and every use of its name. Scopes are ignored, so a variable of that name
+ * counts too.
+ */
 export interface NamedFunction {
   readonly code: Node;
   readonly uses: readonly { readonly node: Node; readonly isCallWhileLoading: boolean }[];
 }
 
-/** @param visit - Its `ancestors` are the nodes around the branch, ending with the one that has the test. */
+/**
+ * Calls `visit` for each branch of every `if`, `switch`, `?:`, `&&` and `||` in a program. Its
+ * `ancestors` are the enclosing syntax nodes, from the program down to the one with the condition.
+ */
 export function forEachBranch(
   program: Program,
   visit: (branch: CodeBranch, ancestors: readonly AnyNode[]) => void,
@@ -69,7 +83,7 @@ const skipIf = (test: AnyNode, value: boolean, skipped: readonly Node[]): CodeBr
 function listIfBranches(statement: IfStatement, parent: AnyNode): CodeBranch[] {
   const { test, consequent, alternate } = statement;
   const siblings = parent.type === "BlockStatement" ? parent.body : [];
-  // A function can be called before the statement that declares it.
+  // Function declarations are hoisted, so an early return does not make them unreachable.
   const rest = siblings.slice(siblings.indexOf(statement) + 1).filter((each) => !isFunction(each));
 
   const ifTrue = [...(alternate ? [alternate] : []), ...(returns(consequent) ? rest : [])];
@@ -81,9 +95,9 @@ function listIfBranches(statement: IfStatement, parent: AnyNode): CodeBranch[] {
 function listCaseBranches({ discriminant, cases }: SwitchStatement): CodeBranch[] {
   return cases.flatMap(({ test: label, consequent }, i): CodeBranch[] => {
     const previousEnd = cases[i - 1]?.consequent.at(-1);
-    const isEnteredAlone =
+    const hasNoFallThrough =
       i === 0 || returns(previousEnd) || previousEnd?.type === "BreakStatement";
-    if (!label || !isEnteredAlone) return [];
+    if (!label || !hasNoFallThrough) return [];
     return [
       { test: discriminant, outcome: { kind: "differsFromCase", label }, skipped: consequent },
     ];
@@ -93,18 +107,21 @@ function listCaseBranches({ discriminant, cases }: SwitchStatement): CodeBranch[
 const returns = (node: AnyNode | null | undefined): boolean =>
   node?.type === "BlockStatement" ? returns(node.body.at(-1)) : node?.type === "ReturnStatement";
 
-/** Adds to skipped code each function that only it uses, and then each that only those use, and so on. */
+/**
+ * Returns the skipped code, plus every function that is called only from it, directly or
+ * indirectly.
+ */
 export function addUnusedFunctions(
   skipped: readonly Node[],
   functions: readonly NamedFunction[],
 ): Node[] {
-  const off = [...skipped];
-  const isNewlyOff = ({ code, uses }: NamedFunction): boolean =>
-    !off.includes(code) && uses.length > 0 && uses.every(({ node }) => liesInside(node, off));
+  const unreachable = [...skipped];
+  const isNewlyUnreachable = ({ code, uses }: NamedFunction): boolean =>
+    !unreachable.includes(code) && uses.length > 0 && uses.every(({ node }) => liesInside(node, unreachable));
 
-  for (let next = functions.find(isNewlyOff); next; next = functions.find(isNewlyOff))
-    off.push(next.code);
-  return off;
+  for (let next = functions.find(isNewlyUnreachable); next; next = functions.find(isNewlyUnreachable))
+    unreachable.push(next.code);
+  return unreachable;
 }
 
 export function listFunctions(program: Program): NamedFunction[] {
@@ -137,6 +154,9 @@ export function listFunctions(program: Program): NamedFunction[] {
 
 const isFunction = ({ type }: Node): boolean => /^(Arrow)?Function/.test(type);
 
-/** Tests whether the variables of a node can have other values each time that it runs. */
+/**
+ * Tests whether a node can run more than once with different variables, as a function or a loop
+ * can.
+ */
 export const mayRepeat = (node: Node): boolean =>
   isFunction(node) || /^(For|While|DoWhile|Class)/.test(node.type);

@@ -1,15 +1,18 @@
 /**
- * Finds the branches of a module that its constant options switch off. No execution can take one, so a
- * check does not demand that it runs, although a proof does. In this module, `wake` is such a branch:
+ * Finds the branches of a module that its constant options switch off. In this module, `wake()` is
+ * such a branch:
  *
  *     const build = ({ wakesLeader }) => ({ step(node) { if (wakesLeader && isIdle(node)) wake(); … } });
  *     export const variant = build({ wakesLeader: false });
  *
- * An _option_ is a variable of the top level, or of a _builder_: a function that is called once, at the top
- * level. A step is pure, so it cannot change such a variable.
+ * No execution can take that branch, so a check that required it to run could never pass. (A proof
+ * still requires it.)
  *
- * The values of options are known only at run time. So this file returns a condition for each branch, here
- * `!wakesLeader`, which instrument.ts has the module evaluate.
+ * An _option_ is a top-level variable, or a variable of a _builder_: a function that is called
+ * once, at the top level. A step is pure, so it cannot change such a variable.
+ *
+ * The values of options are known only at run time. So this file returns a condition for each
+ * branch, here `!wakesLeader`, and instrument.ts inserts code that evaluates it.
  */
 
 import type { AnyNode, Node, Program } from "acorn";
@@ -57,7 +60,7 @@ export function listOptionalCode(program: Program): OptionalCode[] {
 const isBuilder = ({ uses }: NamedFunction): boolean =>
   uses.length === 1 && uses[0]!.isCallWhileLoading;
 
-/** Lists the names that are declared or assigned anywhere within a node, and so are no options. */
+/** Lists the names that are declared or assigned anywhere within a node, and so cannot be options. */
 function listVariables(scope: Node): string[] {
   const names = ["arguments"];
   full(scope, (node, _state, type) => {
@@ -88,7 +91,10 @@ function formatDecision(node: AnyNode, value: boolean, nonOptions: string[]): st
   return needsBoth ? null : (left ?? right);
 }
 
-/** Returns the text of an expression that reads only options, even absent ones, or else null. */
+/**
+ * Returns the code of an expression that reads only options, or null if `node` reads anything else.
+ * The code yields `undefined` instead of throwing if an option does not exist.
+ */
 function formatConstant(node: AnyNode, nonOptions: string[]): string | null {
   switch (node.type) {
     case "Literal":

@@ -1,4 +1,11 @@
-/** Records which parts of a variant module a search has executed. */
+/**
+ * Records which parts of a variant module a search has executed, so that a check does not pass code
+ * that never ran (see verdict/coverage.ts).
+ *
+ * A search runs inside `recordCoverage`, which creates a _record_. The module's instrumented code
+ * (instrument.ts) then sets one bit in that record for each statement that runs. The record also
+ * says whether any step has differed from the base variant.
+ */
 
 import { AsyncLocalStorage } from "node:async_hooks";
 import type { ModuleCoverage } from "#checker/core/variant-steps/loaded-module.ts";
@@ -18,12 +25,18 @@ export function recordCoverage<T>(run: () => T): [T, ModuleCoverage] {
   return [records.run(coverage, run), coverage];
 }
 
-/** Calls `run` without counting its steps, which are samples or made up rather than searched. */
+/**
+ * Calls `run` without counting its steps as coverage. An audit, for example, calls a module with
+ * made-up arguments, and the code that it reaches has not been checked against any property.
+ */
 export const runWithoutCoverage = <T>(run: () => T): T => records.run(undefined, run);
 
 /**
- * Returns the function that instrumented code calls with a position in `reports`. Every operation on a bigint
- * allocates, so it adds the bits of a report to a record only once.
+ * Returns the function that instrumented code calls when a statement runs. Its argument is a
+ * position in `reports`, which holds the bits to set.
+ *
+ * Every operation on a bigint allocates, so the function skips a report that it has already added
+ * to the current record.
  */
 export function createReporter(reports: readonly bigint[]): (position: number) => void {
   const lastRecords = reports.map((): ModuleCoverage | undefined => undefined);
@@ -35,7 +48,7 @@ export function createReporter(reports: readonly bigint[]): (position: number) =
   };
 }
 
-/** Adds to the current record, if there is one. */
+/** Adds statements and differences from the base variant to the current record, if there is one. */
 export function addCoverage(statements: bigint, differs = false, changesLog = false): void {
   const current = records.getStore();
   if (current === undefined) return;

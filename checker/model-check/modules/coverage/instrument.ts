@@ -30,26 +30,33 @@ export interface ModuleStatement {
   readonly line: number;
   /** A power of two that identifies the statement. */
   readonly bit: bigint;
-  /** Is reported instead of `bit` if a constant option switches the statement off. */
+  /** The bit that is set instead of `bit` if a constant option makes the statement unreachable. */
   readonly switchedOffBit: bigint;
   /**
    * Whether a check may pass although it never ran: it reports a failed assertion, is on an ignored line,
    * or is a default value, for example. A proof must run it all the same, since it can hide a bug.
    */
   readonly isExempt: boolean;
-  /** Whether only a transfer or a read can reach it (see request-code.ts). */
+  /** Whether only a leadership transfer or a read can reach the statement (see request-code.ts). */
   readonly isForRequest: boolean;
 }
 
-/** The function that instrumented code calls with a position in its `reports`. It returns nothing. */
+/**
+ * The name of the function that instrumented code calls. It returns undefined, so `if(ran(0));else
+ * …` runs on.
+ */
 export const reporterName = "__quorateRan";
 
-/** The code of a `ModuleStatement`. */
+/** A statement or an operand whose coverage is measured, with its syntax node. */
 interface Site extends SourceLine, Omit<ModuleStatement, "file"> {
   readonly node: AnyNode;
 }
 
-/** Returns the instrumented code, in which every line keeps its number, and the statements that report. */
+/**
+ * Instruments a module. Every line keeps its number, so that errors still point to the right place.
+ *
+ * @returns The new code, its measured statements, and the bits that each call of the reporter sets.
+ */
 export function instrumentStatements(
   file: string,
   script: MappedScript,
@@ -75,8 +82,8 @@ export function instrumentStatements(
 }
 
 /**
- * Lists the code that reports, in the order of the source. That leaves out esbuild's helpers, npm
- * packages, and the module's specifications, which are no part of a step (see specification-code.ts).
+ * Lists the code to measure, in source order. It omits esbuild's helpers, npm packages, and the
+ * module's specifications, which are not part of a step (see specification-code.ts).
  */
 function listSites(program: Program, script: MappedScript): Site[] {
   const ignoredLines = new Map(
@@ -105,7 +112,10 @@ function listSites(program: Program, script: MappedScript): Site[] {
     }));
 }
 
-/** A statement or an operand. A container cannot report, but it can be ignored, with all that is in it. */
+/**
+ * A statement or an operand. A "container", such as a block, is not measured itself. We list it
+ * because an ignore comment on its line exempts everything inside it.
+ */
 interface Part {
   readonly node: AnyNode;
   readonly kind: "required" | "exempt" | "container";

@@ -1,10 +1,12 @@
 /**
- * Finds the code of a module that only a transfer or a read can reach, such as this refusal:
+ * Finds the code of a module that only a leadership transfer or a read can reach, such as this
+ * `return`:
  *
  *     if (input.kind === "transferLeader") return { ...ignore(node), error: "no transfers" };
  *
- * The proof of safety on any network claims nothing about executions with those inputs, so it need not run
- * that code. Any other code can run without them for all we know, and a proof that misses it fails.
+ * A proof counts only if it has run all of a module's code. But the proof of safety on any network
+ * claims nothing about executions with transfers or reads, so it is excused from this code.
+ * Whatever we do not recognize here stays required, so a missed pattern can only make a proof fail.
  */
 
 import type { AnyNode, Node, Program } from "acorn";
@@ -27,7 +29,10 @@ const isSkippedWithoutRequest = ({ test, outcome }: CodeBranch): boolean =>
     ? evaluateWithoutRequest(test) === outcome.value
     : comparesKindWithRequest(test, outcome.label);
 
-/** Returns the truth value that a test has for every other input, or null if it may have either. */
+/**
+ * Evaluates a condition for an input that is neither a transfer nor a read. Returns null if that
+ * does not decide it.
+ */
 function evaluateWithoutRequest(test: AnyNode): boolean | null {
   if (test.type === "BinaryExpression" && comparesKindWithRequest(test.left, test.right)) {
     if (test.operator === "===") return false;

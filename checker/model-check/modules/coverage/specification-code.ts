@@ -98,10 +98,11 @@ function groupUsesByName(program: Program): Map<string, Node[]> {
   const usesByName = new Map<string, Node[]>();
   ancestor(program, {
     Identifier(identifier, _state, ancestors) {
-      // Of all the exports, a check runs only `variant`.
-      const isIdleExport =
+      // esbuild's list of exports mentions every exported name. That is not a use, except for
+      // `variant`, which is the only export that a check runs.
+      const isUnusedExport =
         listsExports(ancestors[1]!) && !ancestors.some((each) => hasKey(each, "variant"));
-      if (isIdleExport) return;
+      if (isUnusedExport) return;
       usesByName.set(identifier.name, [...(usesByName.get(identifier.name) ?? []), identifier]);
     },
   });

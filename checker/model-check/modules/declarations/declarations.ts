@@ -1,9 +1,13 @@
 /**
- * Validates the state, the messages and the inputs that a module declares, and holds its steps to them:
+ * Validates the custom state (`own`), message types and inputs that a module declares. For example:
  *
  *     own: { isAsleep: false },
  *     messages: { MsgWake: ["why"] },
  *     inputs: { promote: { peer: "any" } },
+ *
+ * The declarations are checked once, when the module is loaded. `findUndeclaredName` then checks
+ * the results of its steps, so that a typo such as `own.isAslep` is an error instead of a new
+ * field.
  */
 
 import { isPlainObject } from "es-toolkit";
@@ -40,8 +44,9 @@ function findOwnProblem(own: unknown): string | null {
   const problem = findModuleCustomStateProblem(own);
   if (problem !== null) return problem;
 
-  // A node whose `own` has the initial value does not store it, so a search could not renumber a term or
-  // an index in that value.
+  // A search renumbers the fields whose names say that they hold a term or an index. But a node
+  // omits `own` while it has the declared value, so a term or an index in that value would not be
+  // renumbered.
   for (const [name, value] of Object.entries(own ?? {})) {
     const kind = classifyOwnField(name);
     if (kind && [value].flat().some((each) => typeof each === "number" && each > 0))

@@ -1,13 +1,13 @@
 /**
- * Applies a module's `rules` and `unsupported` to the variant that it extends, and chooses its base: the variant
- * with which a check compares it.
+ * Applies a module's `rules` and `unsupported` fields to the variant that it extends. It also
+ * chooses the module's _base_, which is the variant that a check compares it with:
  *
  *     { extends: "raft-basic", rules: { preVote: true }, step }   the base is raft-basic with PreVote
  *     { extends: "raft-basic", rules: { preVote: true } }         the base is raft-basic
  *
- * In the first module, the change is the step. If its base lacked PreVote, every election would be marked as a
- * difference, and a step that does nothing would count as tested. In the second, the rule is the change, as in a
- * JSON variant.
+ * In the first module, the change under test is the step. If its base lacked PreVote, every
+ * election would differ from the base, and even a step that does nothing would count as tested. In
+ * the second module, the rule itself is the change, as in a JSON variant.
  */
 
 import { mapValues, pickBy } from "es-toolkit";
@@ -23,7 +23,7 @@ export function applyDeclarations(
   extended: RaftVariant,
   hash: string,
 ): Pick<RaftVariant, "rules" | "base" | "replacedRules"> {
-  // A rule that `extends` already has would look like a change.
+  // Drop the rules that only repeat an inherited value, so that they are not treated as changes.
   const inherited = listRuleValues(extended.rules);
   const changed: Partial<VersionRules> = pickBy(
     module.rules ?? {},
@@ -45,7 +45,10 @@ export function applyDeclarations(
 
 const fieldsWithoutCode = ["extends", "name", "description", "rules", "unsupported"];
 
-/** A module without code is run by the built-in step, so every proof and reduction applies to it. */
+/**
+ * Tests whether a module has more than rules and labels. If not, the built-in step runs it, and
+ * every proof and reduction applies.
+ */
 const hasCode = (module: VariantModule<unknown>): boolean =>
   Object.entries(module).some(
     ([field, value]) => value !== undefined && !fieldsWithoutCode.includes(field),

@@ -32,16 +32,19 @@ import { electsWithoutMajority, presumesMajorities } from "./quorum.ts";
 
 /** Wraps a module's invariants and `allowsStart` in the guards for a user's code. */
 export function createDesign({ file, module, evaluated }: ModuleCode): Design {
-  // Code that only an invariant or `allowsStart` has run is not a checked part of the protocol.
+  // Invariants and `allowsStart` are not part of the protocol, so the code that they run must not
+  // count as covered.
   const source = { ...evaluated, runCall: runWithoutCoverage };
   const { invariants = [], quorum } = module;
-  // Quorums that are no majorities exclude some initial states too (see `presumesMajorities`).
+  // The built-in initial states assume majorities, and some are impossible with smaller quorums
+  // (see `presumesMajorities`).
   const hasSmallQuorum = quorum && runWithoutCoverage(() => electsWithoutMajority(quorum));
   const calls = new GuardedCalls("variant", file, source);
 
   function allowsStart(setup: ModelSetup): boolean {
     const rules = resolveSetupRules(setup);
-    // The module is not asked to restart a member of a cluster that it may not allow.
+    // Build the state with the built-in rules. Otherwise, the module would have to restart members
+    // of a cluster that it may be about to exclude.
     const initial = createInitialState(omit(rules, ["module"]), setup.scenario, setup.searchConfig);
     if (hasSmallQuorum && runWithoutCoverage(() => presumesMajorities(initial.localStates, quorum)))
       return false;
@@ -59,9 +62,11 @@ export function createDesign({ file, module, evaluated }: ModuleCode): Design {
 }
 
 /**
- * Returns a node as `allowsStart` sees it. `init` has not run, because it may take for granted what
- * `allowsStart` ensures, such as a third member. The declared `own` would then be a wrong answer to a
- * question such as "is the leader a witness?", so it is an error to read `own`.
+ * Returns a copy of a node that throws if its `own` field is read.
+ *
+ * `allowsStart` runs before `init`, because `init` may rely on what it ensures, such as a third
+ * member. So `own` still has its declared value, and a test such as "is the leader a witness?"
+ * would silently get the wrong result.
  */
 function hideOwn(node: NodeState) {
   return Object.defineProperty({ ...node, own: {} }, "own", {
@@ -75,10 +80,10 @@ function hideOwn(node: NodeState) {
 }
 
 /**
- * Tests whether a variant allows the initial cluster of a model. Only a search's first state is asked
- * about, so an execution that leads to an excluded cluster is still checked.
+ * Tests whether a variant allows the initial state of a model. Later states are not tested, so an
+ * execution that leads to an excluded state is still checked.
  *
- * @throws UsageError if the module's function throws, is impure or returns no boolean.
+ * @throws UsageError if the module's `allowsStart` throws, is impure or does not return a boolean.
  */
 export const isStartAllowed = (setup: ModelSetup): boolean =>
   findLoadedModule(setup.variant.rules.module)?.design.allowsStart?.(setup) ?? true;

@@ -1,4 +1,13 @@
-/** Validates the fields of what a module exports as its `variant`. */
+/**
+ * Validates the object that a module exports as `variant`. Nothing type-checks a user's module, and
+ * a misspelled field such as `invariant` would otherwise be ignored, so that the check passes
+ * without it.
+ *
+ * Each `find…Problem` function checks some fields, and returns a message or null. The caller puts
+ * the file name and "variant." before it:
+ *
+ *     mine.mjs: variant.description: expected a string.
+ */
 
 import { isPlainObject } from "es-toolkit";
 
@@ -103,7 +112,7 @@ function findUnsupportedProblem({ unsupported = [] }: UncheckedModule): string |
 
 function findFunctionProblem(module: UncheckedModule): string | null {
   const { step, init, allowsStart, rules, unsupported, storage, quorum, timing } = module;
-  // Each of these changes the protocol, or what it assumes, without a step.
+  // Each of these fields changes the protocol or its assumptions by itself, so no step is needed.
   const mayOmitStep = [rules, unsupported, storage, quorum, timing].some(
     (field) => field !== undefined,
   );
@@ -132,7 +141,10 @@ function findDurableProblem({ own, durable = [] }: UncheckedModule): string | nu
   return `durable: expected an array of fields of own, which has ${fields.join(", ") || "none"}`;
 }
 
-/** A scenario says nothing about `own`, and its declared value may be impossible in a running member. */
+/**
+ * A module with custom state needs an `init`. Scenarios begin with running members, for which the
+ * declared value may be impossible, such as an applied index of 0 after many commits.
+ */
 function findMissingInit({ own, init }: UncheckedModule): string | null {
   if (init !== undefined || Object.keys(own ?? {}).length === 0) return null;
   return "init: the module declares own; expected an init that says how a running member begins, as in init: (node) => ({ own: { appliedIndex: node.commit } }). If the declared own is possible in every state, write init: () => ({})";

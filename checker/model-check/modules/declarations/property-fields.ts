@@ -1,4 +1,12 @@
-/** Validates a user's property, which comes from a file of properties or from a module's `invariants`. */
+/**
+ * Validates a user-defined property, which comes from a property file or from a module's
+ * `invariants`. For example:
+ *
+ *     { name: "SmallTerms", description: "…", checkState: (state) => … }
+ *
+ * Nothing type-checks these files. A property with a misspelled field or export would never run,
+ * and the check would pass without it.
+ */
 
 import {
   findProperty,

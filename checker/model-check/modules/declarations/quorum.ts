@@ -50,13 +50,13 @@ function listQueries(...purposes: QuorumPurpose[]): Query[] {
 export function findQuorumProblem(quorum: unknown): string | null {
   if (quorum === undefined) return null;
   if (typeof quorum !== "function") return "quorum: expected a function ({ purpose, ids, voters })";
-  const ask = (query: Query): unknown =>
+  const callQuorum = (query: Query): unknown =>
     runWithoutClocksOrRandomness(() => (quorum as QuorumRule)(query));
 
   for (const query of listQueries("elect", "commit")) {
     let problem;
     try {
-      problem = runWithoutCoverage(() => findAnswerProblem(ask, query));
+      problem = runWithoutCoverage(() => findResultProblem(callQuorum, query));
     } catch (error) {
       problem = `it threw ${formatThrownValue(error)}`;
     }
@@ -69,9 +69,13 @@ const allVotersProblem =
   "expected true, because these are all voters. Membership changes can leave any number of voters, even with --members, " +
   'so derive the sizes from voters.length, as in ids.length >= (purpose === "commit" ? Math.min(2, voters.length) : Math.max(1, voters.length - 1))';
 
-function findAnswerProblem(ask: (query: Query) => unknown, query: Query): string | null {
+/**
+ * Checks one query: all voters are a quorum, the empty set is not, and adding a voter keeps a
+ * quorum one.
+ */
+function findResultProblem(callQuorum: (query: Query) => unknown, query: Query): string | null {
   const { ids, voters } = query;
-  const isQuorum = ask(query);
+  const isQuorum = callQuorum(query);
   if (typeof isQuorum !== "boolean")
     return `expected true or false, got ${formatValueForError(isQuorum)}`;
   if (!isQuorum) return ids.length === voters.length ? allVotersProblem : null;
@@ -79,7 +83,7 @@ function findAnswerProblem(ask: (query: Query) => unknown, query: Query): string
 
   for (const added of voters) {
     const superset = voters.filter((id) => id === added || ids.includes(id));
-    if (ask({ ...query, ids: superset }) === false)
+    if (callQuorum({ ...query, ids: superset }) === false)
       return `expected this quorum to remain one if member ${added} joins it`;
   }
   return null;

@@ -1,10 +1,12 @@
 /**
- * Applies a module's `storage`, which says how the writes of a step reach the disk. For example, with
- * `storage: { sync: () => "afterSend" }` a member can send its vote, lose power, and forget that vote.
+ * Applies a module's `storage`, which says how the writes of a step reach the disk. For example,
+ * with `storage: { sync: () => "afterSend" }` a member can send its vote, lose power, and forget
+ * that vote.
  *
- * That matters only for writes which a power loss will undo. So a node has a `disk` field only once its
- * disk has stalled (see model/raft/disk.ts), and until then the functions of `storage` are not called.
- * They run inside the module's step, and so are audited with it.
+ * The order of writes matters only if a power loss is going to undo some. The model represents that
+ * as a stalled disk (see model/raft/disk.ts). Until its disk stalls, a node has no `disk` field,
+ * and the functions of `storage` are not called. They run inside the module's step, so the checks
+ * of contract.ts cover them too.
  */
 
 import { isPlainObject } from "es-toolkit";
@@ -18,7 +20,10 @@ import type { NodeState } from "#model/raft/node.ts";
 import { copyNode, copyWith } from "#model/raft/update.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 
-/** Lets a stalled disk act on a module's step as a whole, and not on each of its calls of `base`. */
+/**
+ * Wraps a module's step so that a stalled disk acts once, on the result of the whole step. The
+ * calls of `base` within the step therefore run without the disk.
+ */
 export function withStorage(
   step: ModuleStep,
   { storage: declared = {}, durable = [] }: Pick<ModuleDeclarations, "storage" | "durable">,
@@ -31,7 +36,7 @@ export function withStorage(
 
     const result = step(node, input, rules, (each, ...rest) => {
       const next = base(withoutDisk(each), ...rest);
-      // A node without its disk would tell the module that everything is synced.
+      // Put the disk back, or the module would conclude that all of its writes are synced.
       return copyWith(next, { node: copyNode(next.node, { disk }) });
     });
     // A malformed result is passed on unchanged, for contract.ts to report.
@@ -42,16 +47,18 @@ export function withStorage(
 }
 
 /**
- * Refuses a counterexample in which `sync` lets a leader commit an entry in the step that appends it, as a sole
- * voter does. A power loss then undoes that commit. Whether that harms anyone depends on when the library
- * answers its client, which "afterSend" does not say.
+ * Rejects a counterexample that may be a false alarm. If `sync` returns "afterSend", a leader that
+ * is the only voter commits an entry before syncing it, and a power loss undoes that commit. This
+ * is a bug only if the library has already responded to its client, which "afterSend" does not say.
+ *
+ * @throws UsageError that asks the author to declare when the library responds.
  */
 export function rejectCommitBeforeSync(
   { file, module }: { readonly file: string; readonly module: ModuleDeclarations },
   calls: readonly StepFunctionCall[],
   property: string,
 ): void {
-  if (module.storage?.sync === undefined || !propertiesOfCommits.includes(property)) return;
+  if (module.storage?.sync === undefined || !commitProperties.includes(property)) return;
   if (!calls.some(commitsBeforeSync)) return;
   throw new UsageError(
     `${file}: storage.sync() returns "afterSend" for a step in which a leader appends an entry and commits it, so it is open whether a client learns of the commit before the sync. ` +
@@ -60,8 +67,11 @@ export function rejectCommitBeforeSync(
   );
 }
 
-/** A violation of any other, such as a panic after a torn write, is one whatever a client has seen. */
-const propertiesOfCommits = [
+/**
+ * The properties that such a commit can violate. Any other violation, such as a panic, is real
+ * whatever a client has seen.
+ */
+const commitProperties = [
   "StateMachineSafety",
   "LeaderCompleteness",
   "CommitMonotonic",

@@ -1,8 +1,16 @@
-/** Validates the bounds on clocks and messages that a module declares. */
+/**
+ * Validates a module's `timing` field, which states what its reads and invariants assume about
+ * clocks and the network. For example, a design with leases may declare `timing: { skew: 1, delay:
+ * 0 }`: clocks differ by at most one tick, and a message that is not lost arrives before its
+ * receiver's next tick.
+ */
 
 import { formatValueForError } from "#traces/util/format-value.ts";
 
-/** This is etcd's default election timeout. The samples need timeouts of twice the sum of both bounds. */
+/**
+ * The limit for each bound, which is etcd's default election timeout. Random searches need a
+ * timeout of twice the sum of both bounds.
+ */
 const maxTicks = 10;
 
 /** Says why a value is not a valid `timing` field, or returns null. */
@@ -13,12 +21,12 @@ export function findTimingProblem(timing: unknown): string | null {
   const { skew, delay = 0, ...others } = timing as Record<string, unknown>;
   const [unknown] = Object.keys(others);
   if (unknown !== undefined) return `timing.${unknown}: unknown field; expected skew or delay`;
-  const explain = (ticks: unknown, min: number): string | null =>
+  const findRangeProblem = (ticks: unknown, min: number): string | null =>
     Number.isInteger(ticks) && Number(ticks) >= min && Number(ticks) <= maxTicks
       ? null
       : `expected ${min} to ${maxTicks} whole ticks, got ${formatValueForError(ticks)}`;
-  const [ofSkew, ofDelay] = [explain(skew, 1), explain(delay, 0)];
-  if (ofSkew !== null)
-    return `timing.skew: ${ofSkew}. Members tick one at a time, so even perfect clocks differ by 1`;
-  return ofDelay && `timing.delay: ${ofDelay}. Omit it to allow any delay`;
+  const [skewProblem, delayProblem] = [findRangeProblem(skew, 1), findRangeProblem(delay, 0)];
+  if (skewProblem !== null)
+    return `timing.skew: ${skewProblem}. Members tick one at a time, so even perfect clocks differ by 1`;
+  return delayProblem && `timing.delay: ${delayProblem}. Omit it to allow any delay`;
 }

@@ -1,4 +1,10 @@
-/** The lint rules for calls: of the helpers that a module imports from "quorate", and of `draws.map`. */
+/**
+ * The lint rules for function calls. They find these mistakes:
+ *
+ *     stepDown(result)                              a helper lacks an argument
+ *     update(result, { commit });                   a helper's result is unused
+ *     input.draws.map((draw) => (last = draw))      a side effect that may never run
+ */
 
 import type { CallExpression, Node } from "acorn";
 import { simple } from "acorn-walk";
@@ -54,7 +60,10 @@ function findUnusedResult(call: CallExpression, code: ParsedCode): string | null
   return name === null ? null : describeHelperCall(name, problem);
 }
 
-/** Finds `input.draws.map((draw) => (last = draw))`. That `map` is lazy (see `watchDraws`). */
+/**
+ * Finds a side effect in `input.draws.map(…)`. That `map` is lazy (see `watchDraws`), so the effect
+ * may never happen.
+ */
 function findSideEffectInDraws(call: CallExpression, code: ParsedCode): string | null {
   const mapsDraws = /\bdraws\.map$/.test(code.textOf(call.callee));
   if (!mapsDraws || !hasSideEffect(call, code)) return null;

@@ -1,4 +1,8 @@
-/** The lint rule for the arguments of a module's step. It finds a field that does not exist, as in `node.leader`. */
+/**
+ * The lint rule for misspelled fields of a step's arguments. For example, a node has `lead`, but no
+ * `leader`. So `node.leader === 0` is always false, and the code that it guards silently never
+ * runs.
+ */
 
 import type { AnyNode, Function as FunctionNode, ObjectExpression } from "acorn";
 import { simple } from "acorn-walk";
@@ -32,6 +36,7 @@ function findStepOfModule(object: ObjectExpression, { textOf }: ParsedCode): Fun
 function listMistakesInStep(step: FunctionNode, { textOf }: ParsedCode): Mistake[] {
   // Names are enough to recognize the arguments, since esbuild renames any variable that shadows one.
   const [node, input, rules] = step.params.map(textOf);
+  /** Only the names of the fields are needed, so the size of the cluster does not matter. */
   const schemas = createResultSchemas(1);
   const fieldsByExpression = new Map([
     [node, Object.keys(schemas.node.properties)],

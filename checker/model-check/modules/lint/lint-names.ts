@@ -57,7 +57,8 @@ export function listUnknownNames(code: ParsedCode): UnknownName[] {
   for (const { field, value } of listMatches(code))
     for (const literal of listStrings(value, variables)) fieldsByLiteral.set(literal, field);
 
-  // A string that the code also uses in another way may be the type or role of an object of its own.
+  // A module may have objects of its own with a `type` or a `role`. To avoid false alarms, we
+  // accept any string that the code also uses in some other way.
   const usedOtherwise = new Set<unknown>();
   simple(code.program, {
     Literal(literal) {

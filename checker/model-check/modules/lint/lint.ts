@@ -19,7 +19,10 @@ import { parseFunction, type Mistake, type ParsedCode } from "./syntax.ts";
 
 export interface LintResult {
   readonly mistakes: readonly Mistake[];
-  /** These are mistakes only if the module does not declare the name, which takes running it to learn. */
+  /**
+   * Each is a mistake unless the module declares it as a message type or an input. We know that
+   * only after running the module.
+   */
   readonly unknownNames: readonly UnknownName[];
 }
 

@@ -1,12 +1,15 @@
 /**
- * Makes sure that a module which chooses election timeouts also says with which one a member begins.
+ * Makes sure that a module which chooses its own election timeouts also gives each member's first
+ * timeout.
  *
- * Suppose that a member waits two more ticks once it has granted a vote. In a scenario whose members have
- * already voted, etcd's timeouts would be too short, and a bound on the recovery time would hold falsely.
- * Only the module's author knows the right ones, so `init` must return them.
+ * Suppose that a member waits two more ticks once it has granted a vote. In a scenario whose
+ * members have already voted, etcd's timeouts would be too short, and a bound on the recovery time
+ * could hold falsely. Only the module's author knows the right timeouts, so `init` must return
+ * them.
  *
- * A search may never take the step that sets a timeout, so we read the module's code. That does not show a
- * computed name, or the helpers of an object that was passed to the API, so we also watch its steps.
+ * We detect such a module in two ways. We read its code, because a search may never take the step
+ * that sets a timeout. And we watch its steps, because the code does not reveal a computed field
+ * name, or the helpers of an object that was passed to the API.
  */
 
 import type { AnyNode } from "acorn";
@@ -20,6 +23,7 @@ import { isNamed, parseCode, parseFunction } from "./syntax.ts";
 /** Throws a `UsageError` as soon as a module sets a timeout, although its `init` has returned none. */
 export class FirstTimeoutGuard {
   private readonly codeWritesTimeouts: boolean;
+  /** The IDs of the members that began with one of etcd's timeouts, because `init` gave them none. */
   private readonly withEtcdTimeouts = new Set<number>();
 
   /** @param code - A bundled file, or the text of a step function. */
@@ -30,7 +34,7 @@ export class FirstTimeoutGuard {
     this.codeWritesTimeouts = writesTimeouts(code);
   }
 
-  /** To be called if `init` returns no timeout for a member. */
+  /** Records that `init` has given a member no timeout. Throws if the module's code sets timeouts. */
   acceptEtcdTimeout(member: number): void {
     if (this.codeWritesTimeouts) throw this.createError();
     this.withEtcdTimeouts.add(member);
@@ -50,7 +54,10 @@ export class FirstTimeoutGuard {
   }
 }
 
-/** etcd either keeps its timeout, or takes a draw as it is. */
+/**
+ * Tests whether a step sets a timeout that etcd could not have: etcd keeps its timeout, or takes
+ * one of the random `draws` unchanged.
+ */
 function setsOwnTimeout({ node, input, result }: StepFunctionCall): boolean {
   const { timeout } = result.node;
   return timeout !== node.timeout && !input.draws.slice(0, result.drawn).includes(timeout);
@@ -72,7 +79,7 @@ function isWrite(node: AnyNode): boolean {
 function definesTimeoutField(property: AnyNode): boolean {
   if (property.type !== "Property" || !isTimeoutKey(property.key)) return false;
 
-  // With `draws: input.draws`, a step only makes up an input for its base.
+  // `draws: input.draws` only passes the random timeouts on to `base`, so it is not a write.
   const { value } = property;
   return !(value.type === "MemberExpression" && isNamed(value.property, "draws"));
 }

@@ -62,7 +62,7 @@ export function listsExports(statement: AnyNode, expected = ["variant"]): boolea
   );
 }
 
-/** Something that is wrong with a node, in words for its author. */
+/** A finding of a lint rule: a message for the module's author, and the code that it is about. */
 export interface Mistake {
   readonly problem: string;
   readonly node: Node;

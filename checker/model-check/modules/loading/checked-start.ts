@@ -1,6 +1,10 @@
 /**
- * Adds to the rule of module-start.ts what a search needs and a page does not: `init` is held to its
- * contract, and the coverage of the module's code is kept honest.
+ * Validates a module's `init` while a search builds its initial state. For example, an `init` that
+ * returns `{ timeout: 0 }`, or omits a field of `own`, gets an error instead of producing an
+ * impossible state.
+ *
+ * module-start.ts has the logic itself, which the playground shares. This file wraps it in what
+ * only a search needs: that validation, and the bookkeeping for code coverage.
  */
 
 import { isEqual, isPlainObject, uniq, xor } from "es-toolkit";
@@ -28,7 +32,10 @@ import { createModuleStart } from "./module-start.ts";
 
 type Init = NonNullable<ModuleDeclarations["init"]>;
 
-/** Returns the start of a user's module. It throws `UsageError` if `init` throws, is malformed or says too little. */
+/**
+ * Returns the functions that set up a module's members. They throw `UsageError` if `init` throws,
+ * returns a malformed result, or omits a timeout that it must give.
+ */
 export function createCheckedStart(
   code: ModuleCode,
   branches: VariantModuleTransitions["branches"],
@@ -42,7 +49,7 @@ export function createCheckedStart(
       return start.prepare(described, rules);
     }
     const prepared = runWithoutCoverage(() => start.prepare(described, rules, given));
-    // Other first timeouts are a change, even if no later step draws one.
+    // Different first timeouts count as a difference from the base, even if no later step differs.
     if (!isEqual(listTimeouts(prepared, rules), listTimeouts(described, rules))) recordDifference();
     return prepared;
   }
@@ -92,8 +99,9 @@ function findChoicesProblem(choices: unknown[], module: ModuleDeclarations): str
     if (problem !== null) return problem;
   }
 
-  // The choice stays open until the member's first step, in `node.undrawn`. A search does not renumber
-  // the values in there, and a crash discards them.
+  // If `init` returns several choices, they wait in `node.undrawn` until the member's first step. A
+  // search does not renumber the values in there, and a crash discards them. So the choices must
+  // agree on terms, indexes and durable fields.
   const owns = (choices as VariantStart[]).map(({ own = declared }) => own);
   for (const name of Object.keys(declared)) {
     const mustAgree = classifyOwnField(name) || module.durable?.includes(name);

@@ -21,7 +21,10 @@ export const isModulePath = (name: string): boolean => /\.[cm]?[jt]s$/.test(name
 export interface CompiledScript {
   /** CommonJS code, which ends with its source map. */
   readonly script: string;
-  /** It covers the contents of the file and of its imports, and their location only if the code uses it. */
+  /**
+   * Identifies the module. It covers the contents of the file and its imports, and their path only
+   * if the code uses `import.meta`.
+   */
   readonly hash: string;
 }
 
@@ -61,7 +64,7 @@ const readSource = (path: string): string => readInputFile(path, inputLimits.sou
  *     <data:text/javascript,…>              no file. Its text is part of the file that imports it
  */
 function readInput(name: string, directory: string): string {
-  // A directory's or a file's own name may have such characters too, so the longest that exists counts.
+  // A real file name may contain these characters too, so take the longest prefix that is a file.
   const ends = [...name.matchAll(/ with \{|[?#]|$/g)].map(({ index }) => index).reverse();
   const paths = ends.map((end) => resolve(directory, name.slice(0, end)));
   const path = paths.find((each) => tryStat(each)?.isFile());

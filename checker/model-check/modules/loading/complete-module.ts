@@ -37,11 +37,13 @@ import { copyNode } from "#model/raft/update.ts";
 import { freeze } from "#traces/util/freeze.ts";
 
 export function completeModule(module: VariantModule<unknown>): CompleteModule {
-  // Each wrapper surrounds those above it. So a call of `base` passes through them from top to bottom.
+  // Each wrapper surrounds the previous ones. The author's call of `base` therefore passes through
+  // them from top to bottom.
   let step = adaptAuthorsStep(module);
   step = withExtendedBase(step, module);
   step = withNamedInputs(step, module);
-  // A disk stores the result of the whole step, so this surrounds all that changes a result.
+  // A disk stores the result of the whole step, so this must surround every wrapper that changes a
+  // result.
   step = withStorage(step, module);
   step = withQuorum(step, module);
   return { ...module, step };
@@ -57,13 +59,13 @@ function adaptAuthorsStep(module: VariantModule<unknown>): ModuleStep {
     const node = input.kind === "restart" ? loseMemory(before, module) : before;
     if (authorsStep === undefined) return base(node, input, rules);
 
-    // The helpers that the step imports have no other way to learn its rules, and its types of message.
+    // The helpers that the step imports read these values to validate their arguments.
     runningModule.messages = messages;
     runningModule.rules = rules;
     runningModule.draws = input.draws;
     try {
       const result = authorsStep(node, input, rules, guardBase(base, input, rules));
-      // The step may have caught the error.
+      // Rethrow a refused call, in case the step has caught the error and carried on.
       if (runningModule.refusal !== null) throw runningModule.refusal;
       return withEvents(result);
     } finally {
@@ -81,12 +83,13 @@ function guardBase(
   stepRules: RaftRules,
 ): ConcreteTimeoutStepFunction {
   return (node, input, rules) => {
-    // This comes first, because it has the better errors for malformed arguments.
+    // Call `base` before the checks below, because it gives better errors for malformed arguments.
     const result = base(node, input, rules);
     assertChangeableRules(rules);
     if (rules !== stepRules)
       assertEffectiveElectionTick(rules, input.draws, findUseOfElectionTick(node, input));
-    // No member tracks the membership then, so the change would have no effect.
+    // Without support for membership changes, no member tracks the membership, so the change would
+    // silently do nothing.
     if (!supports(stepRules, "membership") && requestsChange(input) && !requestsChange(stepInput))
       refuseCall(
         'the module declares "membership" as unsupported, but its step proposes a membership change',
@@ -95,6 +98,7 @@ function guardBase(
   };
 }
 
+/** Says what the built-in step would read `electionTick` for, given this input, or returns null. */
 function findUseOfElectionTick({ role }: NodeState, { kind }: InputWithChosenTimeouts) {
   if (kind === "tick") return role === "leader" ? "quorumCheck" : null;
   return "lease";
@@ -103,7 +107,10 @@ function findUseOfElectionTick({ role }: NodeState, { kind }: InputWithChosenTim
 const requestsChange = (input: InputWithChosenTimeouts): boolean =>
   input.kind === "propose" && input.change !== undefined;
 
-/** Returns a node as its restart finds it. It keeps its timeout, so that a step which draws none has one. */
+/**
+ * Returns a node as it is after a crash, with its volatile state cleared. The election timeout is
+ * kept, so that the node has one even if the module's restart step chooses none.
+ */
 function loseMemory(before: NodeState, module: ModuleDeclarations): NodeState {
   const { reads, ...node } = before;
   const own = reloadOwn(before, module);
@@ -115,7 +122,9 @@ function loseMemory(before: NodeState, module: ModuleDeclarations): NodeState {
 const reloadOwn = (node: NodeState, { own, durable = [] }: ModuleDeclarations) =>
   freeze({ ...(own as VariantModuleState), ...pick(node.own ?? {}, durable) });
 
-/** Lets a step that logs nothing omit `events`. Any other mistake is left for the contract to explain. */
+/**
+ * Adds `events: []` to a result that omits it. Any other mistake is left for contract.ts to report.
+ */
 function withEvents(result: RaftStepResult): RaftStepResult {
   const unchecked = result as Partial<RaftStepResult> | null | undefined;
   const lacksEvents = unchecked?.node !== undefined && unchecked.events === undefined;
@@ -123,8 +132,11 @@ function withEvents(result: RaftStepResult): RaftStepResult {
 }
 
 /**
- * Gives a step the `base` that it expects. If the module extends a mutant, that has the mutant's bug. And
- * its restart keeps the durable fields, although the built-in one resets all of `own` (see base-step.ts).
+ * Adapts the `base` that a step calls, in two ways:
+ *
+ * - If the module extends a mutant, `base` has the mutant's bug.
+ * - A restart keeps the durable fields of `own`. The built-in one resets them all (see
+ *   base-step.ts).
  */
 function withExtendedBase(step: ModuleStep, module: ModuleDeclarations): ModuleStep {
   const [baseName] = module.extends.split("+");

@@ -41,7 +41,10 @@ import { userScriptName } from "./stack-frames.ts";
 /** A module that has been run, but not yet validated. */
 export interface EvaluatedModule extends InspectableModule {
   readonly exports: Readonly<Record<string, unknown>>;
-  /** Those that its own code does not use. Any other is a helper, whatever its name or form. */
+  /**
+   * The exports that the module's own code never uses. A used export is a helper, so it cannot be a
+   * forgotten property.
+   */
   readonly unusedExports: Readonly<Record<string, unknown>>;
   /** The compiled JavaScript code. */
   readonly code: string;
@@ -119,7 +122,12 @@ interface LoadedScript extends Pick<EvaluatedModule, "exports" | "readVariables"
   readonly ranStatements: bigint;
 }
 
-/** Runs CommonJS code. Only that code can read its top-level `variables`, so it gets a function for that. */
+/**
+ * Runs CommonJS code, and records which of its statements ran.
+ *
+ * @param variables - The script's top-level variables. They are not visible from outside, so we
+ *   append a function that reads them.
+ */
 function runScript(
   file: string,
   code: string,
@@ -144,7 +152,8 @@ function runScript(
   const [readVariables, coverage] = recordCoverage(() =>
     runWithoutClocksOrRandomness(() => callUserCode(file, run)),
   );
-  // A module that has caught a refusal would be checked with other settings than its author expects.
+  // If the module has caught the error for a forbidden import, it would go on with other settings
+  // than its author expects.
   imports.assertNothingRefused();
   return { exports: { ...module.exports }, readVariables, ranStatements: coverage.statements };
 }
@@ -182,8 +191,9 @@ class ModuleImports {
 }
 
 /**
- * Explains an import that does not exist. A module looks a helper up for each call, and a proxy is slow, so
- * this one is only the prototype of the object that has the helpers.
+ * Throws a helpful error when a module imports a name that "quorate" does not provide. A module
+ * looks a helper up on every call, and proxies are slow. So this proxy is only the prototype of
+ * `importableHelpers`, and is reached only for a missing name.
  */
 const unknownHelpers = new Proxy<Record<string, unknown>>(
   {},

@@ -1,11 +1,16 @@
 /**
- * Joins two variants into one module, in which each member takes the steps of its own version. Each variant
- * sees only what it has declared, as a real program would:
+ * Joins an old and a new variant into one module, so that a rolling upgrade can be checked like any
+ * other variant. Each member stores its version in its custom state (`own`), and takes the steps of
+ * that version. A restart may upgrade it.
  *
- *     an unknown type of message    it gets it. A release then only adopts a higher term
- *     an unknown field or input     it never sees it
- *     a message without its fields  it panics if it then throws
- *     an upgrade                    a field of `own` survives if both variants keep it on disk under one name
+ * Like a real program, each version sees only what it has declared:
+ *
+ * - A message of an unknown type is delivered. A built-in release then only adopts its term, if
+ *   higher.
+ * - An unknown message field or input is hidden from it.
+ * - If a message lacks a field that it expects, and its code throws, the member panics.
+ * - A field of `own` survives an upgrade only if both versions declare it durable under the same
+ *   name.
  */
 
 import { intersection, mergeWith, omit, pick, pickBy, union } from "es-toolkit";
@@ -46,14 +51,17 @@ import { createModuleStart } from "./module-start.ts";
 
 type Module = LoadedModule & { readonly constants: TermAndIndexConstants };
 
-/** Returns the hash that stands for a rollout in `rules.module`. */
+/** Returns the hash that identifies a rolling upgrade in `rules.module`. */
 export const hashRollout = ({
   from,
   to,
 }: Record<keyof Rollout, Pick<RaftVariant, "rules">>): string =>
   hashSourceTexts([from, to].map(({ rules }) => JSON.stringify(Object.entries(rules).sort())));
 
-/** Returns the rules of a rollout: those of its new variant, without the features that either variant lacks. */
+/**
+ * Returns the rules of a rolling upgrade: those of the new variant, without the features that
+ * either variant lacks.
+ */
 export const joinRules = (
   rollout: Record<keyof Rollout, Pick<RaftVariant, "rules">>,
 ): VersionRules => ({
@@ -68,32 +76,34 @@ export function joinVariants(
   { from, to }: Rollout,
   load: (variant: RaftVariant) => Module | null,
 ): Module {
-  const ends = { old: new End("old", from, load(from), to), new: new End("new", to, load(to), to) };
-  const modules = [ends.old.module, ends.new.module];
-  // A node omits `own` if it has these values. Only an old member can, so they must be those that it declares.
-  const own = { ...ends.new.declaredOwn, ...ends.old.declaredOwn, [versionField]: "old" };
+  const adapters = { old: new VersionAdapter("old", from, load(from), to), new: new VersionAdapter("new", to, load(to), to) };
+  const modules = [adapters.old.module, adapters.new.module];
+  // These become the declared `own`, which a node omits to keep its state small. Only an old member
+  // can match them, so the old variant's values take precedence.
+  const own = { ...adapters.new.declaredOwn, ...adapters.old.declaredOwn, [versionField]: "old" };
   const codec = new OwnStateCodec({ extends: name, own });
 
-  const unchecked = joinSteps(ends, "unchecked");
-  const uncanonical = joinSteps(ends, "checked");
+  const unchecked = joinSteps(adapters, "unchecked");
+  const joinedChecked = joinSteps(adapters, "checked");
   const checked: Step = (node, input, rules) => {
-    const result = uncanonical(node, input, rules);
+    const result = joinedChecked(node, input, rules);
     return codec.completeResult(node, result, result.drawn);
   };
-  // A counterexample compares each member with the base of its own variant, and a release has none.
-  const base = ends.old.steps.base || ends.new.steps.base ? joinSteps(ends, "base") : null;
+  // A counterexample compares each member with the base of its own variant. A built-in release has
+  // no base.
+  const base = adapters.old.steps.base || adapters.new.steps.base ? joinSteps(adapters, "base") : null;
 
   const constants = joinConstants(modules.flatMap((module) => module.constants ?? []));
   const branches = createCheckedVariantTransitions({
     file: name,
     step: checked,
     constants,
-    isBuiltIn: (node, input) => ends[selectVersion(node, input)].module.steps === undefined,
+    isBuiltIn: (node, input) => adapters[selectVersion(node, input)].module.steps === undefined,
   });
   const { restart } = createModuleStart({ extends: name, own }, branches);
-  // Every member begins old, so the new variant's `init` never runs.
+  // Every member begins with the old version, so the new variant's `init` never runs.
   const prepare: ModuleStart["prepare"] = (described, rules) => {
-    const { module, declaredOwn, adaptRules, addVersion } = ends.old;
+    const { module, declaredOwn, adaptRules, addVersion } = adapters.old;
     const prepared = module.start?.prepare(described, adaptRules(rules)) ?? described;
     const nodes = listDrawnNodes(prepared, rules.electionTick).map((node) =>
       codec.canonicalize(copyNode(node, { own: addVersion(node.own ?? declaredOwn) })),
@@ -102,8 +112,8 @@ export function joinVariants(
   };
 
   return {
-    ...joinDeclarations(ends.old.module, ends.new.module),
-    // Rules that come from another thread have lost their code.
+    ...joinDeclarations(adapters.old.module, adapters.new.module),
+    // Rules that were sent from another thread are plain data, so attach their modules' code again.
     versions: { old: resolveModule(from.rules), new: resolveModule(to.rules) },
     own,
     steps: { checked, unchecked, base },
@@ -111,11 +121,11 @@ export function joinVariants(
     start: { prepare, restart },
     constants,
     design: {
-      invariants: listSharedInvariants(ends),
-      hasInit: ends.old.module.design?.hasInit ?? false,
+      invariants: listSharedInvariants(adapters),
+      hasInit: adapters.old.module.design?.hasInit ?? false,
       allowsStart: modules.some(({ design }) => design?.allowsStart)
         ? (setup) =>
-            [ends.old, ends.new].every(
+            [adapters.old, adapters.new].every(
               ({ module, variant }) => module.design?.allowsStart?.({ ...setup, variant }) ?? true,
             )
         : undefined,
@@ -123,37 +133,50 @@ export function joinVariants(
   };
 }
 
-/** Lists the invariants that both variants promise. The new one's code checks them, so all need its fields. */
-function listSharedInvariants({ old, new: next }: Record<Version, End>) {
-  if (Object.keys(next.declaredOwn).some((field) => !(field in old.declaredOwn))) return [];
-  const promised = old.module.design?.invariants.map(({ name }) => name) ?? [];
-  return next.module.design?.invariants.filter(({ name }) => promised.includes(name)) ?? [];
+/**
+ * Lists the invariants that both variants declare. The new variant's code checks them, and may read
+ * its custom state on any member. So there are none if the old variant lacks one of those fields.
+ */
+function listSharedInvariants({ old, new: newer }: Record<Version, VersionAdapter>) {
+  if (Object.keys(newer.declaredOwn).some((field) => !(field in old.declaredOwn))) return [];
+  const oldNames = old.module.design?.invariants.map(({ name }) => name) ?? [];
+  return newer.module.design?.invariants.filter(({ name }) => oldNames.includes(name)) ?? [];
 }
 
-type Form = "checked" | "unchecked" | "base";
+type StepForm = "checked" | "unchecked" | "base";
 
 /** Returns the version that takes a step. */
 const selectVersion = (node: NodeState, input: InputWithoutTimeoutDraws): Version =>
   input.kind === "restart" && input.upgrades ? "new" : versionOf(node);
 
-function joinSteps(ends: Record<Version, End>, form: Form): Step {
-  const kept = intersection(ends.old.module.durable ?? [], ends.new.module.durable ?? []);
+/**
+ * Returns a step that dispatches to the member's version, or to the new version if the input is an
+ * upgrade.
+ */
+function joinSteps(adapters: Record<Version, VersionAdapter>, form: StepForm): Step {
+  const survivingFields = intersection(adapters.old.module.durable ?? [], adapters.new.module.durable ?? []);
   return (node, input, rules) => {
     if (input.kind !== "restart" || !input.upgrades)
-      return ends[versionOf(node)].step(form, node, input, rules);
-    const own = pick({ ...ends.old.declaredOwn, ...node.own }, kept);
+      return adapters[versionOf(node)].step(form, node, input, rules);
+    const own = pick({ ...adapters.old.declaredOwn, ...node.own }, survivingFields);
     const { upgrades, ...restart } = input;
-    return ends.new.step(form, copyNode(node, { own }), restart, rules);
+    return adapters.new.step(form, copyNode(node, { own }), restart, rules);
   };
 }
 
-/** One of the two variants. It converts between its own view of a step and that of the rollout. */
-class End {
-  /** It is empty for built-in rules. */
+/**
+ * Runs one of the two variants. It translates the node, the input and the rules of the
+ * mixed-version cluster into what that variant expects, and translates the result back.
+ */
+class VersionAdapter {
+  /** The variant's module, or an empty object for a built-in variant. */
   readonly module: Partial<Module>;
   readonly declaredOwn: VariantModuleState;
   readonly steps: Record<"checked" | "unchecked", Step> & { base: Step | null };
-  /** Gives the rules of the cluster, which are those of the new variant, the values of this one. */
+  /**
+   * Converts the rules of the cluster, which are those of the new variant, to those of this
+   * variant.
+   */
   readonly adaptRules: (rules: RaftRules) => RaftRules;
 
   constructor(
@@ -165,7 +188,8 @@ class End {
     this.module = module ?? {};
     this.declaredOwn = module?.own ?? {};
     const steps = getVariantSteps(variant);
-    // To the model, every member runs a module, whose timer must not count forever.
+    // The model treats every member as running a module, and a module's election timer must be
+    // bounded (see base-step.ts).
     const builtIn = { checked: stepWithBoundedTimer, unchecked: stepWithBoundedTimer };
     this.steps = module ? steps : { ...builtIn, base: steps.base };
 
@@ -189,17 +213,20 @@ class End {
     [versionField]: this.version,
   }));
 
-  step(form: Form, before: NodeState, given: Input, rules: RaftRules) {
+  step(form: StepForm, before: NodeState, given: Input, rules: RaftRules) {
     const input = this.#hideUnknown(given);
     const node = copyNode(before, { own: this.#toOwnView(before.own ?? this.declaredOwn) });
     const step = this.steps[form] ?? this.steps.unchecked;
     const run = () => (input ? step(node, input, this.adaptRules(rules)) : stepWithoutOutput(node));
     try {
-      // Each module numbers its statements from 0, so those of the old one would count as the new one's.
+      // Each module numbers its statements from 0, so coverage of the old one would be credited to
+      // the new one.
       const result = this.version === "old" && this.module.steps ? runWithoutCoverage(run) : run();
       const own = this.addVersion(result.node.own ?? this.declaredOwn);
       return copyWith(result, { node: copyNode(result.node, { own }) });
     } catch (error) {
+      // A module that throws because its peer omitted a field would crash in production, so report
+      // a panic.
       const missing = this.#describeMissingFields(given);
       const hasThrown = error instanceof VariantModuleContractError && error.cause !== undefined;
       if (!hasThrown || missing === null) throw error;
@@ -207,7 +234,10 @@ class End {
     }
   }
 
-  /** Returns an input as this variant sees it, or null if it does not have that kind. */
+  /**
+   * Removes the message fields that this variant has not declared. Returns null for a custom input
+   * that it lacks.
+   */
   #hideUnknown(input: Input): Input | null {
     if (input.kind === "input") return this.module.inputs?.[input.name] ? input : null;
     if (input.kind !== "deliver" || input.message.own === undefined) return input;
@@ -224,27 +254,30 @@ class End {
   }
 }
 
-function joinDeclarations(old: Partial<Module>, next: Partial<Module>): Partial<Module> {
-  const timings = [old.timing, next.timing].flatMap((timing) => timing ?? []);
+/** Merges the declarations of the two variants into those of the joined module. */
+function joinDeclarations(old: Partial<Module>, newer: Partial<Module>): Partial<Module> {
+  const timings = [old.timing, newer.timing].flatMap((timing) => timing ?? []);
   const delays = timings.flatMap(({ delay }) => delay ?? []);
   const joined: Partial<Module> = {
-    durable: [...union(old.durable ?? [], next.durable ?? []), versionField],
+    durable: [...union(old.durable ?? [], newer.durable ?? []), versionField],
     messages:
-      (old.messages ?? next.messages) &&
+      (old.messages ?? newer.messages) &&
       mergeWith(
         { ...old.messages },
-        next.messages ?? {},
+        newer.messages ?? {},
         (a: readonly string[] = [], b: readonly string[] = []) => union(a, b),
       ),
-    inputs: (old.inputs ?? next.inputs) && { ...old.inputs, ...next.inputs },
-    // Each member counts with its own quorums. Progress is required only while those of both variants run.
+    inputs: (old.inputs ?? newer.inputs) && { ...old.inputs, ...newer.inputs },
+    // Each member's steps use its own quorums. This function only says when progress is required:
+    // while the quorums of both variants are running.
     quorum:
-      (old.quorum ?? next.quorum) &&
+      (old.quorum ?? newer.quorum) &&
       ((query) =>
-        [old, next].every(
+        [old, newer].every(
           ({ quorum }) => quorum?.(query) ?? query.ids.length >= quorumSize(query.voters.length),
         )),
-    // Reads are promised only within the bounds of both.
+    // Reads are guaranteed only if the assumptions of both variants hold, so take the tighter
+    // bounds.
     timing: timings[0] && {
       ...timings[0],
       skew: Math.min(...timings.map(({ skew }) => skew)),

@@ -80,7 +80,10 @@ export function loadVariantModuleObject(
   return loadVariant(variant);
 }
 
-/** An object has no file to hash, so it keeps the hash that it was given until its values change. */
+/**
+ * Chooses the hash of a module object, which has no file to hash. An object that is loaded again
+ * keeps its hash unless its values have changed.
+ */
 function chooseObjectHash(module: VariantModule<unknown>): string {
   const earlier = loadedObjects.get(module);
   if (earlier !== undefined && earlier.findChange() === null) return earlier.hash;

@@ -1,15 +1,16 @@
 /**
- * Decides how the members of a scenario begin when they run a module.
+ * Decides the initial state of a scenario's members when they run a module.
  *
- * A scenario describes only Raft's state, such as "b follows a in term 2". It says nothing about b's
- * election timeout, or about the state that the module keeps in `node.own`. The rule for those is:
+ * A scenario describes only Raft's state, such as "b follows a in term 2". It says nothing about
+ * b's election timeout, or about the custom state that the module keeps in `node.own`. Those are
+ * set as follows:
  *
  * 1. A member begins with one of etcd's timeouts, and with the declared `own`.
- * 2. The module's `init` may replace either of the two. It is called once for each of those timeouts.
- * 3. A member that the scenario calls `restarted` then takes the module's restart step. No other does.
+ * 2. The module's `init` may replace either. It is called once for each of etcd's timeouts.
+ * 3. If the scenario marks the member as `restarted`, it then takes the module's restart step.
  *
- * This file uses nothing of Node.js, so that a page begins where a search does. checked-start.ts adds
- * the validation of `init`.
+ * This file does not use Node.js, so that the playground can begin in the same state as a search.
+ * checked-start.ts adds the validation of `init`.
  */
 
 import { isEqual, omit, pick } from "es-toolkit";
@@ -38,7 +39,8 @@ export function createModuleStart(module: ModuleDeclarations, branches: Branches
 
   function prepare(node: NodeState, rules: RaftRules, given: NodeState["own"] = {}): NodeState {
     if (module.init === undefined) return node;
-    // A trace may be replayed on a module that lacks these fields.
+    // `given` is the custom state that a trace has stored. The trace may be replayed on a different
+    // module, so keep only the fields that this one declares.
     const known = pick(given, Object.keys(initialOwn));
     const possibleNodes = listDrawnNodes(node, rules.electionTick).flatMap((drawn) => {
       const returned = module.init!({ ...drawn, own: initialOwn }, rules);
@@ -65,9 +67,9 @@ export function createModuleStart(module: ModuleDeclarations, branches: Branches
 }
 
 /**
- * Tests whether the results of a restart can be folded into an initial state. That state has no message
- * in flight, and only a member's `timeout` and `own` can be left open in it. Nor does any invariant see
- * the step, so it must be plainly harmless.
+ * Tests whether the possible results of a restart can be merged into one initial state. An initial
+ * state has no messages in flight, and can leave only a member's `timeout` and `own` undecided. No
+ * invariant checks the restart either, so it must not panic or lose anything from the disk.
  */
 function canPrecedeInitialState(before: NodeState, results: readonly RaftStepResult[]): boolean {
   const [first, ...others] = results.map(({ node }) => omit(node, ["timeout", "own"]));

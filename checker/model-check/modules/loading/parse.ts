@@ -1,4 +1,10 @@
-/** Runs a module's code, validates the fields that it exports, and describes it as a variant. */
+/**
+ * Turns a module's code into validated data. It runs the code, checks the fields of the exported
+ * `variant`, and returns a `ParsedModule`. The code is either a compiled file (`parseScript`) or an
+ * object, such as a mutant (`parseObject`).
+ *
+ * load.ts describes the steps before and after this one.
+ */
 
 import { basename } from "node:path";
 
@@ -45,6 +51,10 @@ export function parseScript({ file, script }: ModuleSource): ParsedModule {
   return { file, script, evaluated, ...parseModule(file, evaluated) };
 }
 
+/**
+ * Parses a module that has no file. With no source to inspect, it has no variables to watch and no
+ * statements to measure.
+ */
 export function parseObject(file: string, module: VariantModule<unknown>): ParsedModule {
   const evaluated = {
     exports: { variant: module },

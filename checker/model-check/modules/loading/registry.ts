@@ -1,4 +1,10 @@
-/** Builds the forms in which the checker runs a module, and keeps them for this thread under its hash. */
+/**
+ * Keeps the modules that this thread has loaded, by hash. Tasks and traces are plain data, and
+ * carry only that hash, in `rules.module`. The functions here look up the code behind it.
+ *
+ * `registerModule` also builds the forms in which searches call a module: single steps for random
+ * searches and replays, and audited transitions for exhaustive searches.
+ */
 
 import { linearizableReadsInvariant } from "#checker/core/properties/invariants.ts";
 import { listNestedObjectValues } from "#checker/core/properties/user-code/purity.ts";
@@ -43,9 +49,12 @@ export interface CompiledModule extends LoadedModule, Pick<ParsedModule, "file" 
   readonly constants: TermAndIndexConstants;
   /** The statements whose coverage is measured. Only a file has any. */
   readonly statements: readonly ModuleStatement[];
-  /** The names under which its file exports properties that are not among its invariants. */
+  /**
+   * The names of exported properties that are missing from the module's `invariants`, and so would
+   * not be checked.
+   */
   readonly unusedProperties: readonly string[];
-  /** Whether its author has written no step. */
+  /** True if the module has no `step`, so that the built-in one runs. */
   readonly omitsStep?: boolean;
 }
 
@@ -119,7 +128,10 @@ export function registerModule(parsed: ParsedModule, hash: string): CompiledModu
 const createSteps = (code: ModuleCode): VariantSteps =>
   createVariantSteps(code.module, createContractCheckedSteps(code).checked);
 
-/** Adds to a module's bounds on time the names of the properties that may rely on them. */
+/**
+ * Returns a module's `timing`, with the names of the properties that may assume it: linearizable
+ * reads and the module's invariants.
+ */
 function describeTiming({ timing, invariants = [] }: CompleteModule): LoadedModule["timing"] {
   const properties = [linearizableReadsInvariant, ...invariants].map(({ name }) => name);
   return timing && { ...timing, properties };

@@ -1,4 +1,7 @@
-/** Leads from a place in a module's bundled code back to the user's source. */
+/**
+ * Maps a position in a module's bundled code back to the user's source, so that errors and coverage
+ * reports can say "mine.mjs:7" instead of naming a line of the bundle.
+ */
 
 import { SourceMap, type SourceMapPayload } from "node:module";
 
@@ -10,7 +13,7 @@ import { userScriptName } from "./stack-frames.ts";
 export interface SourceLine {
   /** The path of the module or of a file that it imports, relative to the module's directory. */
   readonly source: string;
-  /** It counts from 1. */
+  /** The line number, counted from 1. */
   readonly line: number;
 }
 
@@ -49,7 +52,10 @@ export class MappedScript {
     return "";
   }
 
-  /** Both arguments count from 0. */
+  /**
+   * Maps a position in the bundle, whose line and column count from 0. Returns null outside the
+   * user's source.
+   */
   #locate(line: number, column: number): SourceLine | null {
     this.#map ??= new SourceMap(this.#payload);
     const entry = this.#map.findEntry(line, column);

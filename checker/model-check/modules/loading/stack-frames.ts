@@ -1,4 +1,7 @@
-/** Tells what a user's module or property has done from what quorate has. */
+/**
+ * Tells an error in a user's module or property from a bug in quorate, by looking for the user's
+ * code in its stack trace.
+ */
 
 import { toPlainLine } from "#traces/util/escape.ts";
 
@@ -8,9 +11,12 @@ export const userScriptName = "user-module";
 const isFromUserCode = (error: unknown): boolean =>
   error instanceof Error && new RegExp(`[ (]${userScriptName}:\\d`).test(String(error.stack));
 
-/** Returns the message for an error that the user's input or code has caused, or null for a fault of ours. */
+/**
+ * Returns the message for an error that the user's input or code has caused, or null for a bug in
+ * quorate.
+ */
 export function describeUserError(error: unknown): string | null {
-  // An error from another thread has lost its class.
+  // Compare the name, because an error from another thread has lost its class.
   if (error instanceof Error && error.name === "UsageError") return error.message;
   return isFromUserCode(error)
     ? `a module or a property threw ${toPlainLine(String(error))}`

@@ -1,7 +1,12 @@
 /**
- * Converts the step function of a variant module (a user's modification of the protocol) into
- * transitions for the explorer, and checks that each transition is deterministic and compatible
- * with term normalization.
+ * Converts a module's `step` into the transitions of an exhaustive search: all possible results of
+ * one input at one node, for every random timeout.
+ *
+ * The search calls a step once and reuses the result wherever the same node gets the same input. It
+ * also treats states as equal if they differ only in the numbering of terms and indexes. A step
+ * that keeps a hidden counter, or tests `node.term > 100`, would break those assumptions and could
+ * get a wrong PASS. So each new transition is _audited_: we repeat the call, and try it with other
+ * terms and indexes (see normalization-audit.ts).
  */
 
 import { hash } from "node:crypto";
@@ -67,7 +72,10 @@ function admitCache(emptyCache: () => void): void {
 interface AuditedSteps extends AuditedModule {
   /** A faster form of `step`, whose results may be malformed. */
   readonly unvalidated?: ConcreteTimeoutStepFunction;
-  /** Tests whether a step needs no audit, like that of a member which runs a release in a rollout. */
+  /**
+   * Tests whether a step runs only built-in code, and so needs no audit. A rolling upgrade can mix
+   * a release with a module.
+   */
   readonly isBuiltIn?: (node: NodeState, input: InputWithoutTimeoutDraws) => boolean;
 }
 

@@ -1,6 +1,9 @@
 /**
- * The `base` that a module's step gets. It is the built-in step with two additions: a restart resets
- * `own`, and the election timer does not count forever.
+ * Implements the `base` function that a module's step receives, as in `return base(node, input,
+ * rules)`. It is the built-in step with two additions:
+ *
+ * - A restart resets the module's custom state, `own`, to its declared value.
+ * - The election timer stops at a limit, so that the number of states stays finite.
  */
 
 import {
@@ -28,8 +31,10 @@ export function stepBase(
 }
 
 /**
- * Takes a built-in step, but stops the election timer where every timeout and lease has expired.
- * Differs from etcd: a member that is not a voter counts on, which would give it endless states.
+ * Takes a built-in step, but stops the election timer once every timeout and lease has expired.
+ *
+ * Differs from etcd: there, a non-voter's timer counts forever, which would give it infinitely many
+ * states.
  */
 export const stepWithBoundedTimer: ConcreteTimeoutStepFunction = (node, input, rules) => {
   const result = stepNodeUnfrozen(node, input, rules);
@@ -61,8 +66,9 @@ export function createFrozenBase(initialOwn: VariantModuleState): ConcreteTimeou
       equalExcept("draws", lastDelivery.input, input) &&
       equalExcept("timeout", lastDelivery.node, node);
     if (lastDelivery === undefined || !isRepeated) {
-      // The arguments are frozen so that they still describe the result later. That spares `input.draws`,
-      // because to freeze it would count as reading every draw (see watch-draws.ts).
+      // Freeze the arguments, so that the module cannot change them while we cache their result.
+      // `input` is frozen only shallowly: a deep freeze would count as reading every draw (see
+      // watch-draws.ts).
       Object.freeze(input);
       freeze(input.message);
       const result = freeze(stepNodeUnfrozen(freeze(node), input, freeze(rules)));

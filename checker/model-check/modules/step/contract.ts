@@ -1,11 +1,12 @@
 /**
- * Calls the `step` of a variant module, and holds each call to its contract: a step is pure, and it returns
- * a valid result. A search would otherwise turn a slip into a wrong verdict. For example, after
- * `node.votes.push(…)` every other future of that node would have the vote too. So the author gets:
+ * Calls the `step` of a variant module, and checks that each call keeps the contract: a step is
+ * pure, and returns a valid result. Otherwise, a small mistake could become a wrong verdict. For
+ * example, states share their nodes, so `node.votes.push(…)` would add the vote to other states
+ * too. The author gets this error instead:
  *
  *     yield.mjs: step() mutates its input or a result of base() at yield.mjs:6 (…). Modify a copy instead.
  *
- * These checks take most of the time of a step. unchecked-step.ts has the step without them.
+ * These checks take most of the time of a step. unchecked-step.ts has a faster step without them.
  */
 
 import {
@@ -70,7 +71,10 @@ export function createContractCheckedSteps(code: ModuleCode): ContractCheckedSte
 
 interface ContractCheckedSteps {
   readonly checked: ConcreteTimeoutStepFunction;
-  /** Does not validate its result, which may therefore only be compared with one that is known to be valid. */
+  /**
+   * A faster step that skips the validation of its result. Use that result only to compare it with
+   * a validated one.
+   */
   readonly unvalidated: ConcreteTimeoutStepFunction;
 }
 
@@ -190,7 +194,10 @@ class ContractChecker {
     throw new VariantModuleContractError(this.file, message, call);
   }
 
-  /** Records whether a step differs from the built-in step. If no step differs, the check has not tested the module. */
+  /**
+   * Records whether a step differs from the built-in step. If no step ever does, the check has not
+   * exercised the module's change, and must not pass.
+   */
   #compareWithBase(result: RaftStepResult, { node, input, rules }: StepArguments): void {
     const builtIn = stepWithBoundedTimer(node, input, rules);
     if (this.#describeEffect(result) !== this.#describeEffect(builtIn)) recordDifference();

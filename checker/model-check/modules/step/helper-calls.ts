@@ -1,8 +1,15 @@
-/** Checks the calls of helpers, because nothing checks the types of a module. */
+/**
+ * Validates the arguments with which a module calls the helpers of helpers.ts. Nothing type-checks
+ * a module, so passing a node where a result belongs would fail somewhere inside the checker. The
+ * author gets this instead:
+ *
+ *     update(result, fields): result must be the result of a step
+ */
 
 import { isMessageType } from "#model/raft/message.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 
+/** The parameters of each helper, for error messages and lint rules. A "?" marks an optional one. */
 export const helperParameters = {
   andThen: ["result", "step"],
   appendEntries: ["node", "index", "entries"],
@@ -31,7 +38,10 @@ export class HelperCallError extends TypeError {}
 
 type Parameter = "node" | "result" | "input" | "rules";
 
-/** Tells the kinds of argument apart by one field. A computed name would make each test a slow lookup. */
+/**
+ * Recognizes each kind of argument by one of its fields. The names are spelled out, because a
+ * computed name would be a slow lookup in every call.
+ */
 function looksLike(parameter: Parameter, value: object): boolean {
   if (parameter === "node") return "log" in value;
   if (parameter === "result") return "node" in value;
@@ -44,10 +54,16 @@ export function assertArgument(name: HelperName, parameter: Parameter, value: un
   rejectCall(name, `${parameter} must be the ${parameter} of a step`);
 }
 
-/** Refuses a call that would give a wrong verdict if it went on. A step cannot silence it with `catch`. */
+/**
+ * The error for a call that would lead to a wrong verdict if it were allowed. It is reported even
+ * if the step catches it.
+ */
 export class RefusedCallError extends HelperCallError {}
 
-/** What a helper knows about the step that has called it. All is null if a script has called it itself. */
+/**
+ * What the helpers know about the step that is calling them. complete-module.ts sets it around each
+ * step. The fields are null if a script calls a helper directly.
+ */
 export const runningModule: {
   /** The messages that the module declares. */
   messages: object | null;
@@ -66,6 +82,10 @@ export function refuseCall(problem: string): never {
   throw refusal;
 }
 
+/**
+ * Tests whether the running module declares a message type. Outside a step, any name that begins
+ * with "Msg" is accepted.
+ */
 function isOwnType(type: string): boolean {
   const { messages } = runningModule;
   return type.startsWith("Msg") && (messages === null || type in messages);

@@ -1,7 +1,12 @@
 /**
- * Rejects rules that a module has changed in a way that would have no effect. With `{ ...rules, prevote: false }`,
- * `base` would go on using PreVote, and a module that livelocks without it would pass. With `fsync: "never"`, no search
- * would lose power, and a module that loses writes would pass.
+ * Validates the rules that a module's step passes to `base` or to a helper. A step may change them,
+ * as in `base(node, input, { ...rules, preVote: false })`. But some changes would silently do
+ * nothing:
+ *
+ * - With the typo `prevote: false`, `base` would go on using PreVote, and a module that livelocks
+ *   without it would pass.
+ * - With `fsync: "never"`, the searches would still inject no power loss, and a module that loses
+ *   writes would pass.
  */
 
 import {
@@ -17,7 +22,10 @@ import {
 import { suggestSimilarNames } from "#traces/util/suggest.ts";
 import { refuseCall, runningModule } from "./helper-calls.ts";
 
-/** It is written as a record, so that to omit a field is a compile error. */
+/**
+ * The fields of `rules` that are cluster settings. They are listed as a record, so that omitting
+ * one is a compile error.
+ */
 export const settingFields = Object.keys({
   members: true,
   electionTick: true,
@@ -53,7 +61,10 @@ export function assertKnownRules(rules: object): void {
 
 const knownRules = new WeakSet<object>();
 
-/** Like `assertKnownRules`, for a search, which passes the same few objects in millions of steps. */
+/**
+ * Like `assertKnownRules`, but skips an object that has already passed. A search uses the same few
+ * objects in millions of steps.
+ */
 export function assertKnownRulesOnce(rules: object): void {
   if (knownRules.has(rules)) return;
   assertKnownRules(rules);
@@ -77,9 +88,9 @@ type RuleName = Exclude<keyof VersionRules, "module" | "unsupported">;
 export const passingByRule: Record<RuleName, "allowed" | "refused"> = {
   // It decides whether a disk can stall and lose power.
   fsync: "refused",
-  // The server ticks after a restart.
+  // The server applies this rule outside the step, when it advances the timer after a restart.
   restartTicks: "refused",
-  // The server retries a read.
+  // The server applies this rule outside the step, when it retries a read.
   repeatedRead: "refused",
   // It decides which fields a node has in the initial state.
   changeCounts: "refused",
@@ -122,45 +133,51 @@ const refusedRules = (Object.keys(passingByRule) as RuleName[]).filter(
   (name) => passingByRule[name] === "refused",
 );
 
-/** @throws RefusedCallError if the running step passes on other rules than it got, and no step can change them. */
+/**
+ * Checks the rules that the running step passes on against those that it was given.
+ *
+ * @throws RefusedCallError if it has changed a rule that only a declaration can change.
+ */
 export function assertChangeableRules(passed: VersionRules): void {
-  const { rules: own } = runningModule;
-  if (own === null || passed === own) return;
+  const { rules: given } = runningModule;
+  if (given === null || passed === given) return;
 
   for (const name of refusedRules) {
-    if (passed[name] === own[name]) continue;
-    const usual = ruleDefinitions.get(name)!.values[0];
-    const value = passed[name] ?? usual;
-    if (value !== (own[name] ?? usual))
+    if (passed[name] === given[name]) continue;
+    const defaultValue = ruleDefinitions.get(name)!.values[0];
+    const value = passed[name] ?? defaultValue;
+    if (value !== (given[name] ?? defaultValue))
       refuseCall(
         `a step cannot change the rule ${name}. Declare rules: { ${name}: ${JSON.stringify(value)} } in the module, and remove it from the call`,
       );
   }
-  // Only the declaration makes a search request a joint change.
-  if (allowsJointChanges(passed) && !allowsJointChanges(own))
+  // The searches request joint changes only if the module declares them, so they would never be
+  // tried.
+  if (allowsJointChanges(passed) && !allowsJointChanges(given))
     refuseCall(
       `a step cannot turn on joint changes. Declare rules: { jointChanges: "${passed.jointChanges}" } in the module, and remove it from the call`,
     );
-  if (passed.unsupported !== undefined && passed.unsupported !== own.unsupported)
+  if (passed.unsupported !== undefined && passed.unsupported !== given.unsupported)
     refuseCall(
       "a step cannot change what is unsupported. Declare unsupported: […] in the module, and remove it from the call",
     );
 }
 
 /**
- * A passed `electionTick` sets the length of a lease and the period of CheckQuorum, and nothing else. With the step's
- * own `draws`, any other call that passes one must be meant to change the election timeout, and would not.
+ * Rejects a call that changes `electionTick` in the belief that this changes the election timeout.
+ * Timeouts come from `input.draws`. A passed `electionTick` sets only the length of a lease and the
+ * period of CheckQuorum. So it is accepted only if the call uses it for one of those, or also
+ * passes new `draws`.
  *
  * @param use - What the call would read `electionTick` for, if anything.
- * @throws RefusedCallError
  */
 export function assertEffectiveElectionTick(
   passed: RaftRules,
   draws: unknown,
   use: "lease" | "quorumCheck" | null,
 ): void {
-  const { rules: own, draws: ownDraws } = runningModule;
-  if (own === null || passed.electionTick === own.electionTick || draws !== ownDraws) return;
+  const { rules: given, draws: givenDraws } = runningModule;
+  if (given === null || passed.electionTick === given.electionTick || draws !== givenDraws) return;
   if (use === "quorumCheck" || (use === "lease" && hasLease(passed))) return;
   refuseCall(
     "a passed electionTick changes no election timeout. To change that, pass other input.draws, or use --election-tick. For a lease or CheckQuorum, pass it only with messages and with a leader's ticks",

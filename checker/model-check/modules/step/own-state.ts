@@ -1,6 +1,7 @@
 /**
- * Brings the nodes that a module returns into the one form that a search stores, so that equal states get
- * equal keys. For a module that declares `own: { a: 0, b: 0 }`:
+ * Converts the nodes that a module returns to a canonical form, so that equal states get equal keys
+ * and a search visits them only once. For a module that declares the custom state `own: { a: 0, b:
+ * 0 }`:
  *
  *     own: { b: 1, a: 0 }   becomes   own: { a: 0, b: 1 }
  *     own: { a: 0, b: 0 }   is omitted, because it is the declared value
@@ -23,7 +24,7 @@ export class OwnStateCodec {
     this.#initialOwnKey = JSON.stringify(this.initialOwn);
   }
 
-  /** Returns the stored form of a node whose timeout has been drawn. */
+  /** Returns the canonical form of a node. Its election timeout must already have been chosen. */
   canonicalize(given: NodeState): NodeState {
     const node = copyNode(given);
     const runs = mergeEntryRuns(given.log.runs);
@@ -34,7 +35,8 @@ export class OwnStateCodec {
       node.own = sortKeys(given.own);
       if (JSON.stringify(node.own) !== this.#initialOwnKey) return node;
     }
-    // A trace must show how the durable fields differ from those on disk, even at their declared values.
+    // While a write is pending, keep `own` even at its declared value, so that a trace can show how
+    // it differs from what is on disk.
     if (node.disk?.synced.own && node.disk.status !== "idle")
       return copyNode(node, { own: this.initialOwn });
     clearField(node, "own");

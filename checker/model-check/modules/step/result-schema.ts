@@ -1,4 +1,11 @@
-/** Validates the result of a variant module's `step` function before it becomes part of a state. */
+/**
+ * Validates the result of a module's `step` before it becomes part of a state. A malformed result,
+ * such as a message to member 4 in a cluster of three, would otherwise fail much later and far from
+ * its cause.
+ *
+ * JSON schemas check the shape of a result. `findStepResultProblem` then checks what a schema
+ * cannot, such as that the indexes of a log ascend.
+ */
 
 import { inspect } from "node:util";
 
@@ -41,6 +48,10 @@ import { HelperCallError } from "./helper-calls.ts";
 const closedObjectSchema = <T>(properties: Record<keyof T, object>) => strictObject(properties);
 const optional = Type.Optional;
 
+/**
+ * Builds the schemas of a step's result and of its parts, for a cluster with this number of
+ * members.
+ */
 export function createResultSchemas(members: number) {
   const array = (items: object) => ({ type: "array", items });
   const count = createIntegerSchema("a non-negative integer", 0);
@@ -171,8 +182,9 @@ export const createAjv = () =>
 type FieldOfAny<Union> = Union extends unknown ? keyof Union : never;
 
 /**
- * It is written as a record, so that to omit a field is a compile error. A step never sees `name`, because the
- * name of a module's own input becomes its `kind`. Nor does it see `upgrades`.
+ * The fields that a step's input can have. They are listed as a record, so that omitting one is a
+ * compile error. A step never sees `upgrades`, or `name`, which becomes the `kind` of a custom
+ * input.
  */
 export const inputFields = Object.keys({
   kind: true,
@@ -198,9 +210,9 @@ const getArgumentFields = once(() => {
 });
 
 /**
- * Rejects a field that `base` would ignore, as in `{ ...node, votedFor }`.
+ * Rejects an argument of `base` with a field that would be ignored, as in `{ ...node, votedFor }`.
  *
- * @param given - What the step itself got, if anything. The module is not to blame for its fields.
+ * @param given - The corresponding argument of the step itself. Its fields are always accepted.
  */
 export function assertKnownFields(
   part: "node" | "input" | "message",
@@ -286,7 +298,8 @@ const hasEntryWithoutTerm = ({ log }: NodeState): boolean =>
 function describeInvalidResult(error: ErrorObject, result: object): string {
   const isUnknownField = error.keyword === "additionalProperties" && error.instancePath === "";
   if (!isUnknownField) return describeSchemaError(error, result);
-  // The likely mistake is a synonym, such as `messages`, to which the most similar name is no guide.
+  // The likely mistake is a synonym, such as `messages` for `sent`. Suggesting a similarly spelled
+  // name would not help, so list the fields.
   const field = JSON.stringify(error.params["additionalProperty"]);
   return `unknown field ${field}; expected the next state in "node" and the messages in "sent". A result may also have "events", "readStates", "panic" and "error".`;
 }

@@ -1,9 +1,10 @@
 /**
- * Calls the `step` of a variant module without the checks of contract.ts, for the random searches, which
- * take millions of steps. They repeat with the checked step whatever they report.
+ * Calls the `step` of a variant module without the checks of contract.ts. Random searches take
+ * millions of steps, and the checks would take most of their time. Whatever such a search finds is
+ * repeated with the checked step before it is reported.
  *
- * The two forms compute the same steps, but this one skips what only a stored state needs. Its nodes keep
- * `own` even at the declared value, with its fields in any order, and its `drawn` means nothing.
+ * Both forms compute the same steps, but this one does not canonicalize its results. Its nodes keep
+ * `own` even at the declared value, with the fields in any order, and its `drawn` is meaningless.
  */
 
 import type { VariantSteps } from "#checker/core/variant-steps/step-call.ts";
@@ -20,17 +21,22 @@ import { toPlainLine } from "#traces/util/escape.ts";
 import { stepBase } from "./base-step.ts";
 import { assertKnownRulesOnce } from "./known-rules.ts";
 
-/** Returns the forms of a module's step. If the module throws in the unchecked one, `checked` says why. */
+/**
+ * Returns the checked, unchecked and base forms of a module's step. If the unchecked form throws,
+ * it repeats the call with `checked`, which gives a proper error.
+ */
 export function createVariantSteps(
   module: CompleteModule,
   checked: ConcreteTimeoutStepFunction,
 ): VariantSteps {
   const own = (module.own ?? {}) as VariantModuleState;
 
-  // A search asks for the base's result to compare it, and the module has usually just computed that.
+  // Cache the last call of `base`. A search compares each step with the base's result, which the
+  // module has usually just computed.
   let last: StepFunctionCall | undefined;
   const base: ConcreteTimeoutStepFunction = (node, input, rules) => {
-    // A wrong rule can hide a violation, so this check cannot wait for one.
+    // A misspelled rule can hide a violation, so this check cannot be left to the replay of a
+    // counterexample.
     if (last?.rules !== rules) assertKnownRulesOnce(rules);
     if (last?.node !== node || last.input !== input || last.rules !== rules)
       last = { node, input, rules, result: stepBase(node, input, rules, own) };
@@ -41,8 +47,8 @@ export function createVariantSteps(
     const node = before.own === undefined ? withOwn(before, own) : before;
     try {
       const result = module.step(node, input, rules, base);
-      const ofBase = last?.node === node ? last.result : null;
-      return ofBase !== null && result === ofBase ? result : completeResult(node, result, ofBase);
+      const baseResult = last?.node === node ? last.result : null;
+      return baseResult !== null && result === baseResult ? result : completeResult(node, result, baseResult);
     } catch {
       return checked(before, input, rules);
     }
@@ -51,17 +57,18 @@ export function createVariantSteps(
 }
 
 /**
- * Gives a result that a module has built the defaults and the shape of a built-in one. It throws on most
- * malformed results.
+ * Fills in the optional fields of a result that a module has built. It throws on most malformed
+ * results.
  *
- * @param ofBase - What `base` has returned for the same node, if anything.
+ * @param baseResult - What `base` has returned for the same node, if it was called.
  */
 function completeResult(
   before: NodeState,
   result: RaftStepResult,
-  ofBase: RaftStepResult | null,
+  baseResult: RaftStepResult | null,
 ): RaftStepResult {
-  // The checked step rejects a promise, unless its rejection ends the process first.
+  // An async step is an error, which the checked step reports. Until then, keep an unhandled
+  // rejection from ending the process.
   if (result instanceof Promise) result.catch(() => undefined);
 
   const { events, readStates, error = null, panic = null } = result;
@@ -69,14 +76,14 @@ function completeResult(
     return { node: before, sent: [], events, drawn: 0, error, panic: toPlainLine(panic) };
 
   const node =
-    ofBase !== null && result.node === ofBase.node ? result.node : tidy(result.node, before);
+    baseResult !== null && result.node === baseResult.node ? result.node : normalizeNode(result.node, before);
   const sent = [...result.sent];
   if (!readStates) return { node, sent, events, drawn: 0, error, panic };
   return { node, sent, events, drawn: 0, error, panic, readStates };
 }
 
 /** Copies a node into the shape that all others have, and merges the runs of its log if that has changed. */
-function tidy(node: NodeState, before: NodeState): NodeState {
+function normalizeNode(node: NodeState, before: NodeState): NodeState {
   const copy = copyNode(node);
   const { log } = node;
   if (log !== before.log) copy.log = { base: log.base, runs: mergeEntryRuns(log.runs) };
