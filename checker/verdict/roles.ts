@@ -24,7 +24,8 @@ interface RolePolicy {
 
 const always = () => true;
 const never = () => false;
-const isViolatedOrUnknown = ({ verdict }: PropertyResult) => verdict === "violated" || verdict === "unknown";
+const isViolatedOrUnknown = ({ verdict }: PropertyResult) =>
+  verdict === "violated" || verdict === "unknown";
 
 // prettier-ignore
 const policies = {

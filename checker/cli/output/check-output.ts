@@ -1,7 +1,8 @@
 /**
- * Lays out the screen of a check. check/report has the words.
+ * Lays out the terminal output of a check. The wording comes from model-check/check/report, which
+ * the HTML report shares.
  *
- *     PASS  keep-timer: no violation found.                              the answer
+ *     PASS  keep-timer: no violation found.                              the headline
  *
  *                   Safety  StableLeader  …                              the table of the scenario
  *       etcd-3.4    holds   violated
@@ -11,7 +12,8 @@
  *
  *     2,100,000 states and steps in 31 s. --verbose lists all bounds.    the size
  *
- * A counterexample, or the way into a suspected state, takes the place of the other searches.
+ * If there is a counterexample, or a run after which the cluster seemed stuck, it replaces the
+ * other searches.
  */
 
 import { join } from "node:path";
@@ -54,7 +56,7 @@ import { formatPath, formatSections, formatVerdict, joinParagraphs } from "./lay
 import { formatOutageTable } from "./outage-output.ts";
 import { colorVerdict, formatSplitTable, type Cell } from "./table.ts";
 
-interface ScreenOptions {
+interface OutputOptions {
   readonly elapsedMs: number;
   readonly jobs?: number | undefined;
   readonly saved?: SavedFiles | undefined;
@@ -62,7 +64,7 @@ interface ScreenOptions {
   readonly verbose?: boolean | undefined;
 }
 
-export function formatCheckOutput(rows: readonly Row[], options: ScreenOptions): string {
+export function formatCheckOutput(rows: readonly Row[], options: OutputOptions): string {
   const { saved, verbose } = options;
   const hints = compact(rows.map((row) => chooseHint(row, options.jobs))).slice(0, 1);
   return joinParagraphs([
@@ -93,23 +95,24 @@ function formatResults(rows: readonly Row[], verbose = false): (readonly string[
 function formatOneCheck(row: Row, verbose: boolean): (readonly string[])[] {
   const trace = findShownTrace(row);
   if (trace === undefined) {
-    const starredLines = listSearchLines(row).filter(({ status, text }) =>
+    const markedLines = listSearchLines(row).filter(({ status, text }) =>
       (status || text).includes("*"),
     );
-    const shown = [...listCells([row]), ...starredLines.flatMap(({ results }) => results)];
+    const shown = [...listCells([row]), ...markedLines.flatMap(({ results }) => results)];
     const remarks = formatSentences([...listNotes(row), explainAssumptionMarker(shown)]);
     return [formatScenario([row]), formatSearchLines(row, findPrimaryFailure(row)), remarks];
   }
 
-  // A change that can livelock may still be better than its base. An unsafe one is of no use.
-  const culprit = findPrimaryFailure(row)!;
-  const isSuspected = culprit.cause === "suspicion";
+  // After a liveness failure, the table can still show that a modified variant is better than its
+  // base. After a safety violation, that is of no interest.
+  const failure = findPrimaryFailure(row)!;
+  const isSuspected = failure.cause === "suspicion";
   const showsTable =
     !isSuspected &&
-    !isAboutSafety(culprit) &&
+    !isAboutSafety(failure) &&
     // A single cell would only repeat the first line.
     tabulate([row]).rows.flatMap(({ cells }) => cells).length > 1 &&
-    (isInTable(culprit.search) || differsFromBaseInTable(row));
+    (isInTable(failure.search) || differsFromBaseInTable(row));
   const footnote = explainAssumptionMarker(listCells([row]));
   const table = showsTable ? [formatScenario([row]), formatSentences([footnote])] : [];
   const lead = isSuspected ? ["The cluster seemed stuck after these events:"] : [];
@@ -122,8 +125,10 @@ function formatOneCheck(row: Row, verbose: boolean): (readonly string[])[] {
 }
 
 /**
- * Beside a failure elsewhere, the table of rejoin is news only if the change has another verdict there than its
- * base, as when it cures the incident. Its "holds" for a base that has failed too would seem to clear that.
+ * Tests whether the table of rejoin is worth showing beside a failure in another search. It is if
+ * the variant and its base have different verdicts there, as when the variant fixes the livelock.
+ * But if the base also has the other failure, its "holds" in the table would wrongly seem to clear
+ * it.
  */
 function differsFromBaseInTable(row: Row): boolean {
   const [first, second] = tabulate([row]).rows;
@@ -149,9 +154,9 @@ function formatComparison(rows: readonly Row[], verbose: boolean): (readonly str
   ];
 }
 
-/** Gives the answer of each row. Its other searches are in the report, and in `--verbose`. */
+/** Gives one verdict per row. The individual searches are left to the report and to `--verbose`. */
 function formatSuites(rows: readonly Row[]): (readonly string[])[] {
-  // Rows that were only compared with their bases have findings, and no verdicts.
+  // Rows that were only compared with their bases have measurements, but no verdict.
   if (stateHeadline(rows).answer === undefined)
     return rows.map((row) => wrapText(formatRowHeadline(row), "  ", "  "));
   return [
@@ -166,7 +171,7 @@ const listCells = (rows: readonly Row[]): Result[] =>
 
 /** Formats the parts of a running check that no pending task can add to. */
 export function formatFinishedParts(row: Row, pending: readonly Task[]): string[] {
-  // Each line of a rollout sums up several kinds of search.
+  // Each line of a rolling upgrade sums up several kinds of search, so none is final until the end.
   if (row.question.variant.rollout !== undefined) return [];
   const [inTable, inLines] = partition(
     pending.map(({ search }) => search),
@@ -179,7 +184,7 @@ export function formatFinishedParts(row: Row, pending: readonly Task[]): string[
   return joinParagraphs([table, formatSearchLines({ ...row, results })]);
 }
 
-/** With this, the usual five columns fit on the screen. */
+/** The longest label with which the usual five columns fit in the terminal. */
 const maxLabelLength = 17;
 
 function formatScenario(rows: readonly Row[]): string[] {
@@ -189,7 +194,8 @@ function formatScenario(rows: readonly Row[]): string[] {
   const headings = titles.map(splitTitle);
   const head = ["", ...headings.map(([upper]) => upper)];
   const subhead = ["", ...headings.map(([, lower]) => lower)];
-  // A long name would split the table in two. The first line of the screen has that of the change.
+  // A long name would split the table in two. The headline already names the variant, so a short
+  // label is enough.
   const shortLabels = rows.length === 1 && lines.length === 2 ? ["its base", "the change"] : [];
   const body = lines.map(({ label, cells }, i) => [
     `  ${label.length > maxLabelLength ? (shortLabels[i] ?? label) : label}`,
@@ -212,7 +218,10 @@ function splitTitle(title: string): [string, string] {
 const formatCell = (result: Result | undefined): Cell =>
   result === undefined ? "-" : { text: describeCell(result), verdict: result.verdict };
 
-/** @param explained - The result whose reason the first line of the screen has already given. */
+/**
+ * Formats one line for each kind of search. It omits the line for `explained`, a result whose
+ * reason the headline has already given.
+ */
 function formatSearchLines(row: Row, explained?: Result): string[] {
   const lines = listSearchLines(row).filter(
     ({ text, results }) => text !== explained?.reason || !results.includes(explained),
@@ -222,7 +231,7 @@ function formatSearchLines(row: Row, explained?: Result): string[] {
   return lines.flatMap(({ title, status, verdict, text }) => {
     const start = `  ${title.padEnd(titleWidth)}  `;
     const indent = " ".repeat(start.length + (statusWidth > 0 ? statusWidth + 2 : 0));
-    // Colors would count as text, so they are added after the wrapping.
+    // Color codes would count toward the width, so add them after wrapping.
     const [first = "", ...rest] = wrapText(text, indent, indent);
     const colored =
       start + colorVerdict({ text: status, verdict }) + first.slice(start.length + status.length);
@@ -233,7 +242,10 @@ function formatSearchLines(row: Row, explained?: Result): string[] {
 const formatSentences = (texts: readonly (string | null)[]): string[] =>
   uniq(compact(texts)).flatMap((text) => wrapText(text, "", "  "));
 
-/** The details have a footnote of their own, since they may have stars that the summary lacks. */
+/**
+ * Formats the list of all searches for `--verbose`. It has its own footnote for "*", since it may
+ * mark results that the summary does not show.
+ */
 function formatDetails(rows: readonly Row[]): string[][] {
   const searches = rows
     .flatMap(listDetails)
@@ -245,14 +257,17 @@ function formatDetails(rows: readonly Row[]): string[][] {
   return [...searches, formatSentences([footnote])];
 }
 
-function describeSize(rows: readonly Row[], { elapsedMs, verbose }: ScreenOptions): string {
+function describeSize(rows: readonly Row[], { elapsedMs, verbose }: OutputOptions): string {
   const effort = `${countWork(rows)} in ${formatDuration(elapsedMs)}`;
   return verbose
     ? `${effort}, with quorate ${quorateVersion}.`
     : `${effort}. --verbose lists all bounds.`;
 }
 
-/** Simulated steps are counted only if nothing else was done. */
+/**
+ * Returns the total size of the searches. Simulated steps are counted only if nothing else was
+ * done.
+ */
 function countWork(rows: readonly Row[]): string {
   const count = (unit: ReturnType<typeof nameUnit>) =>
     sumBy(rows, ({ results, besideBase }) =>
@@ -265,8 +280,11 @@ function countWork(rows: readonly Row[]): string {
   return `${formatWithThousandsSeparators(states)} states`;
 }
 
-/** An undecided search may have saved the execution that it could not follow. */
-const hasTraceOfAnswer = (row: Row): boolean =>
+/**
+ * Tests whether the output should name the row's trace file. An undecided search may have saved the
+ * execution that it could not follow.
+ */
+const hasTraceToShow = (row: Row): boolean =>
   findShownTrace(row) !== undefined ||
   row.results.some(({ trace }) => trace?.hasSimulatedTimes) ||
   findPrimaryFailure(row)?.trace?.claim.kind === "walk";
@@ -275,7 +293,7 @@ function formatPaths(rows: readonly Row[], saved: SavedFiles | undefined): strin
   if (saved === undefined) return [];
   const { directory, page, traces } = saved;
   const [trace] = traces.values();
-  const isTraceOfInterest = page === undefined || (rows.length === 1 && hasTraceOfAnswer(rows[0]!));
+  const isTraceOfInterest = page === undefined || (rows.length === 1 && hasTraceToShow(rows[0]!));
   const stuckRuns = compact(rows.map(findStuckRun)).map((run) => traces.get(run));
   const traceFiles = uniq(compact([isTraceOfInterest && trace, ...stuckRuns]));
   return compact([

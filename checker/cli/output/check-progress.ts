@@ -1,4 +1,7 @@
-/** Shows a running check: the parts that are finished, and below them one line of progress. */
+/**
+ * Shows the progress of a running check: the parts of the output that are already final, and below
+ * them a status line such as "[3 of at most 20 searches] searching…".
+ */
 
 import { stripVTControlCharacters } from "node:util";
 
@@ -20,7 +23,7 @@ export class CheckProgress {
     plans: readonly Plan[],
     private readonly reporter: ProgressReporter,
   ) {
-    this.#pending = new Map(plans.map(({ question, tasks }) => [question, tasks.length]));
+    this.#pending = new Map(plans.map(({ question: request, tasks }) => [request, tasks.length]));
     this.#total = sum([...this.#pending.values()]);
   }
 
@@ -28,7 +31,8 @@ export class CheckProgress {
     this.#pending.set(soFar.question, pending.length);
     if (!soFar.question.isCompared)
       this.#finishedParts = formatFinishedParts(soFar, pending).map(stripVTControlCharacters);
-    // In a pipe, this may be the only line for half a minute, so the count alone would say too little.
+    // In a pipe, this may be the only line for half a minute, so say what is happening as well as
+    // the count.
     this.showActivity(this.#countPending() > 0 ? "searching…" : "writing the report…");
   };
 

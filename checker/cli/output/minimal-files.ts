@@ -32,7 +32,10 @@ export const minimalFiles: Readonly<Record<UserFileKind, string>> = {
   {:process 1, :type :ok, :f :read, :value 1}`,
 };
 
-/** Where to put what users expect in a kind of file, but has no field there. */
+/**
+ * A hint for each kind of file, about settings that users expect to find in it but that belong
+ * elsewhere.
+ */
 export const fileNotes: Readonly<Partial<Record<UserFileKind, string>>> = {
   "JSON variant": "Timers and sizes are options, such as --election-timeout 3s and --members 5.",
   "variant module":

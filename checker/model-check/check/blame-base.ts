@@ -1,11 +1,14 @@
 /**
- * Finds out whether the base of a change that has failed fails too.
+ * Finds out whether the base of a failing variant fails too. (The _base_ is the built-in variant
+ * that a module or a JSON variant extends.)
  *
- * Suppose that a harmless module extends raft-basic, in which a removed member can disrupt the cluster forever.
- * The check fails, and without a word about the base, the author would search the module for the cause.
+ * Suppose that a harmless module extends raft-basic, in which a removed member can disrupt the
+ * cluster forever. The check fails, and without a word about the base, the author would search the
+ * module for the cause.
  *
- * The base gets the question that `replay --on` would ask. Only a confirmed violation counts, so silence does
- * not clear the base. Nor does a failure of the base clear the change, which may have a bug of its own too.
+ * So we try the counterexample on the base, as `replay --on` would. Only a confirmed violation
+ * counts, so finding none does not show that the base is correct. Nor does a failure of the base
+ * show that the module is, since it may have a bug of its own too.
  */
 
 import { attempt } from "es-toolkit";
@@ -26,18 +29,22 @@ import { policies } from "./policy.ts";
 import type { BaseFailure, Result, Row } from "./result.ts";
 import type { Executor, Task } from "./task.ts";
 
-/** The answer is only a remark, so its search gives up early, and at the same point on every machine. */
+/**
+ * The result is only a remark in the output, so its search gives up early. A limit on states,
+ * unlike one on time, gives the same result on every machine.
+ */
 const maxStates = 50_000;
 
 /** Says how the base violates the property of a row's counterexample, or returns null if that was not shown. */
 export async function findBaseFailure(row: Row, execute: Executor): Promise<BaseFailure | null> {
-  const culprit = findPrimaryFailure(row);
-  if (culprit?.trace === undefined || !isViolation(culprit)) return null;
+  const failure = findPrimaryFailure(row);
+  if (failure?.trace === undefined || !isViolation(failure)) return null;
   const { variant } = row.question;
-  // A mixture has no base, but the check of a rollout includes that of its new variant alone.
-  if (variant.rollout !== undefined && culprit.search.kind !== "alone") return null;
+  // A mixed-version cluster has no base. But a rolling upgrade also checks its new variant alone,
+  // and that has one.
+  if (variant.rollout !== undefined && failure.search.kind !== "alone") return null;
   const change = variant.rollout?.to ?? variant;
-  const { property } = culprit.trace.claim;
+  const { property } = failure.trace.claim;
   // A module's own invariant may read state that the base does not have.
   const isOwnInvariant = listModuleInvariants(change).some(({ name }) => name === property);
   if (change.base === undefined || isOwnInvariant) return null;
@@ -46,24 +53,27 @@ export async function findBaseFailure(row: Row, execute: Executor): Promise<Base
     isViolation(result) && result.trace.claim.property === property;
   const base = change.base.name;
 
-  // The base's row of the table may already have the answer.
-  const inTable = row.besideBase.filter(({ search }) => search.id === `base/${culprit.search.id}`);
+  // The base may already have been searched in this scenario, for its row of the table.
+  const inTable = row.besideBase.filter(({ search }) => search.id === `base/${failure.search.id}`);
   if (inTable.some(violatesProperty)) return { base, when: "sameInitialState" };
   if (inTable.some((each) => each.property === property && each.verdict === "holds")) return null;
 
-  const results = await searchBase(culprit.trace, change.base, execute);
+  const results = await searchBase(failure.trace, change.base, execute);
   if (!results.some(violatesProperty)) return null;
-  return { base, when: isRepeatable(culprit.trace) ? "sameActions" : "sameInitialState" };
+  return { base, when: isRepeatable(failure.trace) ? "sameActions" : "sameInitialState" };
 }
 
-/** Returns no results if the base cannot run in the trace's scenario. No error here may cost the user a FAIL. */
+/**
+ * Searches the base for the trace's violation. If that is impossible or throws, it returns no
+ * results, because an error here must not replace the user's FAIL.
+ */
 async function searchBase(trace: Trace, base: RaftVariant, execute: Executor): Promise<Result[]> {
   const search = chooseSearch(trace, base);
-  const [misfit] = attempt(() => {
+  const [setupError] = attempt(() => {
     rejectBorrowedRules(search.setup, false);
     rejectImpossibleChanges(search.setup);
   });
-  if (misfit !== null) return [];
+  if (setupError !== null) return [];
 
   const properties = [trace.claim.property];
   const task = { ...search, properties, skipped: [], progressOptions: {}, maxStates };
@@ -71,9 +81,9 @@ async function searchBase(trace: Trace, base: RaftVariant, execute: Executor): P
 }
 
 /**
- * A finite counterexample is repeated step by step. A cycle, a count or a match of logs depends on every
- * detail of the rules that made it, so another variant's failure to repeat it would show nothing. Its
- * scenario is searched instead.
+ * Chooses how to try a counterexample on another variant. A finite counterexample is repeated step
+ * by step. But a cycle, a count or a match of logs depends on every detail of the rules, so failing
+ * to repeat it would show nothing. For those, the trace's scenario is searched instead.
  */
 export function chooseSearch(
   trace: Trace,

@@ -1,5 +1,8 @@
 /**
- * Says within which bounds a result is valid. They are data, and one table puts them into words:
+ * Defines the _bounds_ of a result: the limits within which it is valid. "Holds" for three members
+ * and zero delay says nothing about five, so every result is printed with its bounds.
+ *
+ * Bounds are stored as data, and the table `phrases` turns them into words:
  *
  *     { members: [3], delay: "sync" }     3 members; zero message delay
  */
@@ -41,9 +44,12 @@ const phrases = {
     );
     return items.length === 0 ? "no new faults or requests" : `at most ${items.join(", ")}`;
   },
-  /** Only a variant that can lose a write has this, since its PASS would otherwise seem to clear that risk. */
+  /**
+   * Set only for a variant that can lose writes, whose PASS would otherwise seem to cover power
+   * losses.
+   */
   keepsPower: (_: true) => "no power losses",
-  /** Those that have no budget. */
+  /** The faults that may occur any number of times, such as "partitions". */
   recurring: (faults: string) => `any number of ${faults}`,
   pauseTicks: (ticks: number, tickMs?: number) => `a stall lasts ${formatTicks(ticks, tickMs)}`,
   targets: (names: readonly string[]) => `only ${formatList(names)} may fail`,
@@ -51,14 +57,14 @@ const phrases = {
   flapping: (links: readonly string[]) => `the flapping links ${formatList(links)}`,
   changes: (steps: readonly string[]) => `the membership changes ${formatList(steps)}`,
   maxCampaigns: formatMaxCampaigns,
-  /** Unlike the last one, this is no setting, but the bound at which a search has given up. */
+  /** The number of campaigns at which a search gave up. `maxCampaigns`, in contrast, is a setting. */
   searchedCampaigns: formatMaxCampaigns,
   maxInflight: (count: number) => `at most ${formatCountWithNoun(count, "append")} in flight`,
   maxEntries: (count: number) => `logs of up to ${count} ${count === 1 ? "entry" : "entries"}`,
   maxNewEntries: (count: number) =>
     `logs that grow at most ${count} ${count === 1 ? "entry" : "entries"} beyond the longest initial one`,
   release: (patch: string) => `the rules of etcd ${patch} or later`,
-  /** Those that have no number. */
+  /** Further assumptions that have no number, already in words. */
   conditions: (conditions: readonly string[]) => conditions.join("; "),
 };
 
@@ -96,6 +102,9 @@ function formatSizes(sizes: readonly number[]): string {
 
 const sortSizes = (sizes: readonly number[]): number[] => uniq(sizes).sort((a, b) => a - b);
 
-/** Replaces the planned numbers of members by those that a sample has run, if it has run any. */
+/**
+ * Replaces the planned cluster sizes by those that a random search has really run, if it has run
+ * any.
+ */
 export const withSizes = (bounds: Bounds, sampled: readonly number[]): Bounds =>
   sampled.length === 0 ? bounds : { ...bounds, members: sortSizes(sampled) };

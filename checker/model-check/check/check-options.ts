@@ -1,4 +1,8 @@
-/** Defines the options of a check, which the command and the library share. */
+/**
+ * Defines and validates the options of a check, such as `--property`, `--skip` and `--effort`. The
+ * command line and the library share them. They extend the options of a model, such as `--members`
+ * (see options/schema.ts).
+ */
 
 import { camelCase, kebabCase, omit } from "es-toolkit";
 import { Type } from "typebox";
@@ -27,7 +31,10 @@ export interface CheckRequestOptions extends Omit<ModelOptions, "noReduction">, 
   readonly properties?: readonly (string | UserProperty)[];
   /** Adds `ElectionRounds:n` to `properties`. */
   readonly maxRounds?: number;
-  /** The names of the properties or groups to leave out, with those that presuppose them. */
+  /**
+   * The names of properties or groups to skip. Properties that depend on a skipped one are skipped
+   * too.
+   */
   readonly skip?: readonly string[];
   /** Runs only the first searches of the suite. Default: false. */
   readonly quick?: boolean;
@@ -112,7 +119,11 @@ export function liftSettings({ set = [], ...others }: CheckRequestOptions): Chec
   return validateCheckOptions(options);
 }
 
-/** Returns texts such as "members=5", for a row's label or a first line. Each is followed by its remark, if any. */
+/**
+ * Formats options as texts such as "members=5", for a row's label or a headline.
+ *
+ * @param remarks - A text to append to an option, by the option's name.
+ */
 export function describeOptions(
   options: CheckRequestOptions,
   remarks: Record<string, string> = {},

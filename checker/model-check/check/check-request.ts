@@ -1,8 +1,11 @@
 /**
- * Defines a *question*: a variant, and the options with which it is checked. Each question becomes one
- * row of a table, whether a command, a script or an incident has asked it.
+ * Defines a *check request*: a variant, and the options with which to check it. Each request
+ * becomes one row of the output, whether it comes from the command line, a script or the analysis
+ * of an incident. For example,
  *
- *     check etcd-3.4 etcd-3.6 --members 3,5     four questions, from "etcd-3.4 / members=3" on
+ *     check etcd-3.4 etcd-3.6 --members 3,5
+ *
+ * makes four requests, of which the first has the label "etcd-3.4 / members=3".
  */
 
 import { difference, intersection, isString, omit, partition, pick } from "es-toolkit";
@@ -43,9 +46,9 @@ export interface CheckRequest {
   readonly options: Omit<CheckRequestOptions, "properties" | "maxRounds">;
   /** The properties and groups that the user has named. If there are none, the usual ones are checked. */
   readonly named: readonly string[];
-  /** Those of them that the user has written. */
+  /** The named properties that the user has written, as opposed to built-in ones. */
   readonly customProperties: readonly Property[];
-  /** Names its row, with the options in which the rows differ. */
+  /** The name of the row: the variant, followed by the options in which the rows differ. */
   readonly label: string;
   /** What the user has changed in the model for all rows, such as ["members=5", "crashes=1"]. */
   readonly changes: readonly string[];
@@ -57,7 +60,7 @@ export interface CheckRequest {
   readonly timeline?: TimelineCase;
 }
 
-/** Tests whether a question is about one scenario. Any other gets the whole suite. */
+/** Tests whether a request is limited to one scenario. Any other request gets the whole suite. */
 export const isAboutOneScenario = ({ options }: CheckRequest): boolean =>
   scenarioOptionNames.some((name) => options[name] !== undefined);
 
@@ -97,21 +100,22 @@ export function createCheckRequest(
   };
 }
 
-/** Returns the same question with other options for its model. */
+/** Returns a copy of a request with other options for its model. */
 export const withOptions = (
-  question: CheckRequest,
+  request: CheckRequest,
   options: CheckRequest["options"],
 ): CheckRequest => ({
-  ...question,
+  ...request,
   options,
   changes: listChanges(options, options),
 });
 
 /**
- * Returns a question for each combination of a variant and one entry of `varied`.
+ * Returns a request for each combination of a variant and one entry of `varied`.
  *
  * @param shared - The options of all rows.
- * @param varied - The options that set the rows of a variant apart, such as [{ members: 3 }, { members: 5 }].
+ * @param varied - The options that set the rows of a variant apart, such as [{ members: 3 }, {
+ *   members: 5 }].
  * @throws UsageError if an option is invalid, or two rows would have the same label.
  */
 export function listCheckRequests(
@@ -130,32 +134,36 @@ export function listCheckRequests(
       }));
     }),
   );
-  // What all rows have in common is said once, and the rest in their labels.
-  const changes = rows.map(({ question }) => question.changes).reduce((a, b) => intersection(a, b));
-  const questions = rows.map(({ variant, own, question }, i) => {
+  // The headline states the options that all rows share. Each label has only the rest.
+  const changes = rows
+    .map(({ question: request }) => request.changes)
+    .reduce((a, b) => intersection(a, b));
+  const requests = rows.map(({ variant, own, question: request }, i) => {
     const distinct = [
       ...describeOptions(pick(own, ["scenario", "latency", "maxRounds"])),
-      ...difference(question.changes, changes),
-      ...Object.entries(question.timeline?.choices ?? {}).map((choice) => choice.join("=")),
+      ...difference(request.changes, changes),
+      ...Object.entries(request.timeline?.choices ?? {}).map((choice) => choice.join("=")),
     ];
     const label = [variant.name, ...distinct].join(" / ");
-    return { ...question, label, changes, isCompared: rows.length > 1, isLaterRow: i > 0 };
+    return { ...request, label, changes, isCompared: rows.length > 1, isLaterRow: i > 0 };
   });
   rejectDuplicate(
-    questions.map(({ label }) => label),
+    requests.map(({ label }) => label),
     "the row",
   );
-  return questions;
+  return requests;
 }
 
+/** Describes what the user has changed in the model, as in ["members=5", "crashes=1"]. */
 function listChanges(options: CheckRequestOptions, given: CheckRequestOptions): string[] {
-  const ofModel = pick(given, [...clusterOptionNames, ...scenarioOptionNames]);
+  const modelOptions = pick(given, [...clusterOptionNames, ...scenarioOptionNames]);
   const { tickMs, pauseTicks } = resolveTimedScenario(options);
-  const changes = describeOptions(omit(ofModel, ["scenario", ...timerOptionNames]), {
+  const changes = describeOptions(omit(modelOptions, ["scenario", ...timerOptionNames]), {
     delay: describeRounding(options.delay, tickMs),
     pauseTicks: describeRounding(options.pauseTicks, tickMs),
   });
-  // The answer about a stall means nothing without its length, so that is stated even if the scenario gives it.
+  // A verdict about a stall means nothing without the stall's length, so state it even if it comes
+  // from the scenario.
   if (pauseTicks !== undefined && options.pauseTicks === undefined)
     changes.push(`a stall of ${formatTicks(pauseTicks, tickMs)}`);
   return [...changes, ...describeTimers(options)];

@@ -1,4 +1,11 @@
-/** Measures how much of a change a task has run. ../answer/coverage.ts says how much a check must have run. */
+/**
+ * Measures how much of a modified variant one task has exercised: which statements of its module
+ * ran, and whether any step differed from its base. verdict/coverage.ts then decides whether that
+ * is enough for a PASS.
+ *
+ * Statements count only if a random search or a complete search has run them. An exhaustive search
+ * that gave up, or a proof that failed, adds none.
+ */
 
 import { intersection } from "es-toolkit";
 
@@ -27,7 +34,7 @@ import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 
 /** Measures the coverage of one task, method by method. */
 export class CoverageMeter {
-  /** Has a bit for each statement. */
+  /** A bit set of the statements that count as run. */
   #reached = 0n;
   #differs = false;
   #changesLog = false;
@@ -38,7 +45,10 @@ export class CoverageMeter {
     private readonly scope: { readonly kind: ScopeKind },
   ) {}
 
-  /** Returns the same method, but its runs are measured, and as a proof it must have run all the code. */
+  /**
+   * Wraps a method so that its runs are measured. If it is a proof, it then succeeds only if it has
+   * run all of the module's code.
+   */
   supervise(method: Method): Method {
     const run: Method["run"] = async (problem, ...rest) => {
       const measured = { ...problem, moduleCode: this.#describeCode() };
@@ -54,7 +64,8 @@ export class CoverageMeter {
     const [running, record] = recordCoverage(run);
     const outcome = await running;
 
-    // A JSON variant has no code, but a sample counts the steps in which its rules matter.
+    // A JSON variant has no code that could report a difference, but a random search counts the
+    // steps in which its rules matter.
     this.#differs ||=
       record.differs || outcome.searches.some(({ differingSteps }) => differingSteps);
     this.#changesLog ||= record.changesLog;
@@ -71,7 +82,8 @@ export class CoverageMeter {
   read(): Coverage {
     // The exemptions apply only here, and not to a proof.
     const unreached = this.#listUnreached(this.#reached).filter(({ isExempt }) => !isExempt);
-    // Other log lines may be the whole change, but must not stand in for a part that a scenario has left out.
+    // A module may change only its log lines. That counts as a difference, unless a scenario has
+    // missed other code, which may hold the real change.
     const { triesEveryStep = false, isGlimpse } = getScopeTraits(this.scope);
     const onlyLogs = this.#changesLog && (triesEveryStep || unreached.length === 0);
     return {
@@ -97,8 +109,9 @@ export class CoverageMeter {
   }
 
   /**
-   * The proof on any network says that it covers no transfer and no read, so it need not run the code for those.
-   * If it has run some of that, though, then the module gives itself such an input, and nothing is excused.
+   * Returns the statements that a proof need not run. The proof on any network states that it
+   * covers no transfers or reads, so it is excused from the code for those. But if it has run some
+   * of that code, the module produces such inputs itself, and nothing is excused.
    */
   #findExcused(reached: bigint): bigint {
     if (!getScopeTraits(this.scope).excludesRequests) return 0n;
@@ -118,19 +131,28 @@ export class CoverageMeter {
   }
 }
 
-/** A module's code reports each step in which it makes a difference. Only a sample sees that a rule does. */
+/**
+ * Tests whether a variant's modification is code, which reports every step that differs from the
+ * base. A changed rule, in contrast, shows only in a random search.
+ */
 export function isChangeInCode(variant: RaftVariant): boolean {
   if (variant.rules.module === undefined) return false;
   return !omitsStep(variant) || listChangedRules(variant).every((name) => name === "unsupported");
 }
 
-/** These rules of the server can take effect although no step of the library differs. */
+/**
+ * Tests whether a variant changes a rule of the server. Those take effect outside a step, so no
+ * step needs to differ.
+ */
 function changesServer(variant: RaftVariant): boolean {
   const serverRules = ["restartTicks", "fsync"];
   if (supports(variant.rules, "reads")) serverRules.push("repeatedRead");
   return intersection(listChangedRules(variant), serverRules).length > 0;
 }
 
-/** Such a variant is meant to behave as its base. */
+/**
+ * Tests whether a variant only declares features unsupported. It is then meant to behave like its
+ * base.
+ */
 const onlyLacksFeatures = (variant: RaftVariant): boolean =>
   variant.rules.module === undefined && listChangedRules(variant).join() === "unsupported";

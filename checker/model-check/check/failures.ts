@@ -1,4 +1,8 @@
-/** Says what remains of a task in which something was thrown, whichever executor has run it. */
+/**
+ * Converts an exception that has ended a task into a verdict for its undecided properties. For
+ * example, reaching a limit gives "unknown", an exception in a user's module is an error to show to
+ * the user, and anything else is a bug in quorate. All executors share this.
+ */
 
 import {
   afterCrash,

@@ -1,5 +1,6 @@
 /**
- * Finds a rule that the user has given, and that can have no effect.
+ * Finds a rule that the user has given but that can have no effect. A PASS would then seem to cover
+ * the rule, although it was never exercised. For example:
  *
  *     check etcd-3.6+no-fsync --scenario rejoin     UNKNOWN, because no member loses power in rejoin
  *     check my-port.mjs                             an error, if its own code bypasses a rule that it declares
@@ -32,18 +33,21 @@ interface WrittenRule {
   readonly rule: string;
 }
 
-/** The steps that look for a bypassed rule. Only a rule that seldom matters needs them all. */
+/**
+ * The random search that looks for a bypassed rule. Only a rule that seldom matters needs all of
+ * its steps.
+ */
 const probeSample = randomFaults({ steps: 30_000, stream: 6 });
 
 /** @throws UsageError if a module declares a rule that its step never lets `base` apply. */
-export function rejectBypassedRules(question: CheckRequest): void {
-  const { rollout } = question.variant;
-  for (const variant of rollout ? [rollout.to, rollout.from] : [question.variant]) {
+export function rejectBypassedRules(request: CheckRequest): void {
+  const { rollout } = request.variant;
+  for (const variant of rollout ? [rollout.to, rollout.from] : [request.variant]) {
     if (listRulesOfStep(variant).length === 0) continue;
 
-    // The answer is about the module alone, so no option of the check may change it.
-    const [{ setup, scope }] = probeSample({ ...question, variant, options: {} }) as [Search];
-    // If the module throws, the searches say so with the details.
+    // The test is about the module alone, so ignore the options of the check.
+    const [{ setup, scope }] = probeSample({ ...request, variant, options: {} }) as [Search];
+    // Ignore an exception from the module here. The real searches will report it with the details.
     const [, rule] = attempt(() => findBypassedRule(setup, scope as SampleScope));
     if (rule)
       throw new UsageError(
@@ -65,7 +69,10 @@ export function rejectUnsupportedSuffixes({ variant }: CheckRequest): void {
   }
 }
 
-/** Lists the user's rules, if the tasks are all about single scenarios. Any other search has every occasion. */
+/**
+ * Lists the user's rules, and whether each can take effect. It returns none unless all tasks are
+ * limited to single scenarios, because any other search can exercise every rule.
+ */
 export function listGivenRules(variant: RaftVariant, tasks: readonly Task[]): GivenRule[] {
   const hasOnlyScenarios = tasks.every(({ scope }) => getScopeTraits(scope).keepsToScenario);
   if (tasks.length === 0 || !hasOnlyScenarios) return [];
@@ -89,6 +96,9 @@ const listSuffixes = ({ name }: RaftVariant): WrittenRule[] =>
     return rule === undefined ? [] : { text, rule };
   });
 
+/**
+ * Lists the rules that come from a JSON variant, a module or the scenario, as opposed to a suffix.
+ */
 function listDescribedRules(variant: RaftVariant, { scenario }: ModelSetup): WrittenRule[] {
   const names = uniq([
     ...listChangedRules(variant),

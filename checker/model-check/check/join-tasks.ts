@@ -25,8 +25,13 @@ export function joinTasks(tasks: readonly Task[]): Task[] {
 function joinPair(first: Task, second: Task): Task | null {
   const [safety, progress] = isForSafety(first) ? [first, second] : [second, first];
   if (!isForSafety(safety) || !isForProgress(progress)) return null;
-  if (safety.scope.kind !== "scenario" || !isEqual(toTerms(safety), toTerms(progress))) return null;
-  // The methods must keep the order of the tasks. With the proof, the full search for safety comes first.
+  if (
+    safety.scope.kind !== "scenario" ||
+    !isEqual(toSharedFields(safety), toSharedFields(progress))
+  )
+    return null;
+  // Join only if the methods of the joined task keep the order of the two tasks. With the shared
+  // proof, safety is searched first.
   const isShared = safety === first ? sharesProof(safety.setup) : hasSharedGraph(safety.setup);
   if (!isShared) return null;
 
@@ -38,7 +43,8 @@ function joinPair(first: Task, second: Task): Task | null {
   };
 }
 
-const toTerms = (task: Task) => omit(task, ["properties", "progressOptions"]);
+/** Returns the fields in which two tasks must agree to be joined. */
+const toSharedFields = (task: Task) => omit(task, ["properties", "progressOptions"]);
 
 const isForSafety = ({ properties }: Task): boolean =>
   properties.every((name) => safetyProperties.some((each) => each.name === name));

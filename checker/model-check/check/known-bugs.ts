@@ -1,8 +1,9 @@
 /**
- * Lists the reported bugs that the rules of a release have, and that its plain check finds.
+ * Lists the reported bugs that a release has, and that its default check finds.
  *
- * A larger cluster can hide such a bug. The stale read of etcd 3.5.21 shows within seconds with three
- * members, but with five, the search reaches its size first. ../answer/gaps.ts keeps that from being a PASS.
+ * A larger cluster can hide such a bug. The stale read of etcd 3.5.21 shows within seconds with
+ * three members, but with five, the search reaches its limit first. verdict/gaps.ts uses this list
+ * to keep that from being a PASS.
  */
 
 import { compact } from "es-toolkit";
@@ -13,7 +14,10 @@ import { hasLease } from "#model/raft/rules.ts";
 
 const liveness = "EventuallyStableLeader";
 
-/** A change has none, because it may have fixed any of them. */
+/**
+ * Returns the known bugs of a release. A modified variant has none, because it may have fixed any
+ * of them.
+ */
 export function listFoundBugs({ base, release, rules }: RaftVariant): BugFix[] {
   if (base !== undefined || release === undefined) return [];
   return compact([

@@ -1,4 +1,11 @@
-/** Lists the bounds of a search: those of its kind of scope, of its settings, and of the variant's module. */
+/**
+ * Lists the bounds of a search, which are the conditions under which its results are valid (see
+ * bounds.ts). For example, a proof on any network covers any restarts and message loss, but only
+ * short logs and no membership changes.
+ *
+ * The bounds come from the kind of search, from its settings (see setting-bounds.ts), and from the
+ * variant's module.
+ */
 
 import { compact, omit, pick, uniq } from "es-toolkit";
 
@@ -51,7 +58,10 @@ export function listBounds(
 const countedStepDowns =
   "only deposed leaders count as step-downs, not those that crash, hand over, or resign at a quorum check that ends a full election timeout";
 
-/** A result about "etcd-3.6" must not seem to clear 3.6.8, which can serve a stale read. */
+/**
+ * Returns the earliest release that has the checked rules. Without it, a result about "etcd-3.6"
+ * would seem to cover 3.6.8, which can serve a stale read.
+ */
 function findAssumedRelease({ variant, scenario }: ModelSetup): string | undefined {
   // A member's own rules, as from `--set repeatedRead=sameId`, may undo the fix.
   if (scenario.memberOverrides !== undefined) return undefined;
@@ -160,7 +170,7 @@ function listScopeBounds(scope: AnyScope | AgainstBaseScope, setup: ModelSetup):
   }
 }
 
-/** A simulation has its own network (methods/timed-run.ts). */
+/** The assumptions of a simulation, which has its own network model (see methods/timed-run.ts). */
 const timedRunConditions = [formatBounds({ order: "fifo" }), "clocks that run at the same rate"];
 
 const anyFaults = "any restarts, and any loss, duplication and reordering of messages";

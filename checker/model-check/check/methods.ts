@@ -1,6 +1,11 @@
 /**
- * Chooses the methods for a task. The core tries them in order, and skips each one for which no property
- * is left. So the cheap ones come first, and the last ones run only if all others have given up.
+ * Chooses the _methods_ for a task: the searches, proofs and simulations that may decide its
+ * properties. The core tries them in order, and skips a method once no property is left for it. So
+ * the cheap ones come first, and the last ones run only if all others have given up.
+ *
+ * For example, liveness in a scenario first gets two quick proofs, and then a small exhaustive
+ * search. Only if those decide nothing do random searches, slower proofs and the full search
+ * follow.
  *
  * test/golden/suite-of-release.txt shows the choice for each task of `check etcd-3.6`.
  */
@@ -111,11 +116,17 @@ export function explainLackOfMethod(
   return null;
 }
 
-/** A healthy cluster whose leader at most stalls needs only a search of two members, unless it is to be drawn. */
+/**
+ * If the only fault is a stall of a healthy leader, a proof that searches two members is enough. It
+ * is skipped if the report is to draw the whole state space.
+ */
 const listForStall = ({ setup }: Problem, { foldsStates }: ProgressOptions): Method[] =>
   foldsStates !== true && findStallingLeader(setup) !== null ? [leaderStallProof] : [];
 
-/** plan.ts gives each kind of property a task of its own, except those that join-tasks.ts joins. */
+/**
+ * All properties of a task have the same kind, unless join-tasks.ts has joined safety and progress.
+ * So the first property selects the methods.
+ */
 function listForScenario(
   problem: Problem<Property, ScenarioScope>,
   options: ProgressOptions,
@@ -144,10 +155,13 @@ function listForScenario(
   }
 }
 
-/** Unless the proof can subsume the full search, a short one saves nothing. */
+/**
+ * Lists the methods for safety in a scenario. A short search comes first only if a proof can then
+ * replace the full search. Otherwise, it would just be repeated.
+ */
 function listForSafety(setup: ModelSetup, { maxNewEntries }: ScenarioScope): Method[] {
   if (mayBoundNewEntries(setup)) {
-    // Whoever raises the proof's bound asks for a larger proof.
+    // A user who sets --max-entries is asking for a larger proof, so that one gets no size limit.
     const proof = maxNewEntries === undefined ? sizedTermProof : termByTermProofInScenario;
     return [narrowSearch, proof, invariantSearch];
   }
@@ -164,28 +178,30 @@ export const mayBoundNewEntries = (setup: ModelSetup): boolean =>
   listUncoveredFeatures(setup, termByTermFeatures).length === 0;
 
 /**
- * An exact answer needs no bound on logs, so this search goes on for as long as it looks like ending. Those that
- * end have a few thousand states per level, such as etcd-3.1.4 with --delay 0. Most
- * others exceed that within a second or two.
+ * An exhaustive search that gives up as soon as it looks unlikely to end. It is worth trying before
+ * the proof, because its verdict needs no bound on the logs. Searches that end have a few thousand
+ * states per level, such as etcd-3.1.4 with --delay 0. Most others exceed that within a second or
+ * two.
  */
 const narrowSearch: Method = {
   ...invariantSearch,
   chooseSize: () => ({ maxStates: 500_000, maxFrontier: 5000 }),
 };
 
-/** This size is enough for rejoin. The proof takes a millisecond or two for each state. */
+/** The proof with a size limit that is enough for rejoin. It takes a millisecond or two per state. */
 const sizedTermProof: Method = {
   ...termByTermProofInScenario,
   chooseSize: () => ({ maxStates: 5000, maxFrontier: Infinity }),
 };
 
-/** For liveness, and for worst cases such as the number of election rounds. */
+/** Lists the methods for liveness, and for worst cases such as the number of election rounds. */
 function listForProgress(
   { setup: { scenario, searchConfig }, properties }: Problem,
   options: ProgressOptions,
 ): Method[] {
   const search = defineProgressSearch(options);
-  // A picture, an exact count and a write each need the whole graph. With delays, that is seldom small.
+  // A picture of the states, an exact count and a client's write each need the whole state graph.
+  // With delays, that is seldom small.
   const needsGraph =
     options.foldsStates === true ||
     properties.some((each) => isWorstCase(each) || submitsWrite(each));
@@ -238,14 +254,20 @@ function listForSafetyAndProgress(problem: Problem, options: ProgressOptions): M
   ];
 }
 
-/** Takes at most half of the time, if a search for progress has to follow. */
+/**
+ * The full search for invariants, limited to half of the time if a search for progress still has to
+ * follow.
+ */
 const invariantsBeforeProgress: Method<ClusterInvariant> = {
   ...invariantSearch,
   run: (problem, limits, announce) =>
     invariantSearch.run(problem, problem.alsoOpen?.length ? limits.share(1 / 2) : limits, announce),
 };
 
-/** A limit such as ElectionRounds:8 is an invariant, but its premise, a stable leader, must be decided too. */
+/**
+ * Lists the methods for a limit such as ElectionRounds:8. That is an invariant, but its
+ * prerequisite, a stable leader, must be decided too.
+ */
 function listForLimits({ setup, properties }: Problem): Method[] {
   const { scenario, searchConfig } = setup;
   const isOnOneGraph = selectSharedInvariants(setup, properties).length === properties.length;
@@ -266,7 +288,8 @@ function listForLimits({ setup, properties }: Problem): Method[] {
 function upTo(states: number, search: Method): Method {
   return {
     ...search,
-    // The proofs that follow run a module at every timer value, so it is worth a longer search.
+    // A module gets a longer search, because the proofs that follow are slow for it: they run it at
+    // every timer value.
     chooseSize: ({ setup }) => ({
       maxStates: setup.variant.rules.module === undefined ? states : 5 * states,
       maxFrontier: 4000,
@@ -274,7 +297,10 @@ function upTo(states: number, search: Method): Method {
   };
 }
 
-/** A short search never finishes the rolling restart of three members, so the full one would repeat it. */
+/**
+ * Tests whether a short search is bound to give up, as in a rolling restart of three or more
+ * members. The full search would only repeat its work.
+ */
 const isKnownLarge = (scenario: ModelSetup["scenario"]): boolean =>
   isRollingRestart(scenario) && scenario.members > 2;
 
@@ -283,8 +309,9 @@ const hasEvents = ({ budgets, unlimitedFaults }: ModelSetup["scenario"]): boolea
   unlimitedFaults === true || Object.values({ ...budgets }).some((count) => count > 0);
 
 /**
- * The proof may never end for an unsafe change, such as one that commits index 10^9. So unless it has a
- * size, as it does in the suite, a sample precedes it.
+ * Lists the methods for safety on any network. The proof may never end for an unsafe variant, such
+ * as one that commits index 10^9. So unless the proof has a size limit, as it does in the suite, a
+ * random search runs first.
  */
 function listForAnyNetwork({ maxProofStates }: AnyNetworkScope): Method[] {
   return compact([
@@ -303,5 +330,8 @@ const sampleBeforeProof: Method<ClusterInvariant, AnyNetworkScope> = {
     ),
 };
 
-/** If that proof suspects a violation, a sample of its own small scope confirms it soonest. */
+/**
+ * If the proof suspects a violation, a random search within the same small bounds is the fastest
+ * way to confirm it.
+ */
 const sampleAfterProof: Method = { ...randomSearch, needsSuspicion: true };

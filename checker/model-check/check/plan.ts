@@ -1,9 +1,13 @@
 /**
- * Turns a question into tasks. Three rules say which:
+ * Turns a check request into a _plan_: the list of tasks to run. A task is one search for some
+ * properties (see task.ts). Three rules say which tasks a request gets:
  *
- * 1. A plain check runs the suite (see suite.ts), whether it is one row or one of several.
+ * 1. A default check, such as `check etcd-3.6`, runs the suite (see suite/suite.ts).
  * 2. A check with a scenario, a fault or a delay searches only that one scenario.
- * 3. `--property` leaves out all other properties, and adds a task that must decide the named ones.
+ * 3. `--property` drops all other properties, and adds a task that must decide the named ones.
+ *
+ * So the tasks have two sources. `planAsked` plans what the user has asked for, and `planSuite` the
+ * lines of the suite.
  */
 
 import { difference, groupBy, intersectionBy, pick, range, uniqBy } from "es-toolkit";
@@ -46,9 +50,12 @@ export interface Plan {
   readonly question: CheckRequest;
   /** In the order in which their results count. */
   readonly tasks: readonly Task[];
-  /** Says what was left out, and why. */
+  /** A result for each property that a search skips, with the reason. */
   readonly omitted: readonly Result[];
-  /** Whether the tasks together must have run a change, and found the known bugs of a release. */
+  /**
+   * Whether a PASS requires the tasks to have exercised a variant's modification, and to have found
+   * a release's known bugs.
+   */
   readonly assessesCoverage: boolean;
 }
 
@@ -56,96 +63,106 @@ export interface Plan {
 type Part = Pick<Plan, "tasks" | "omitted">;
 
 /** @throws UsageError if an option cannot take effect, or an asked property cannot be checked. */
-export function planCheck(question: CheckRequest): Plan {
-  // A plan may have only random searches, whose models nothing validates. So refuse a variant that etcd refuses here.
-  rejectBorrowedRules(buildModel(question.variant, {}), false);
-  if (question.variant.rollout !== undefined) rejectInRollout(question);
-  const asked = planAsked(question);
-  const suite = planTable(selectSuite(question), question, asked);
-  // In one scenario, even a write that need not be decided must keep a module's own invariants.
-  const added = isAboutOneScenario(question) ? suite.tasks.map(withOwnInvariants) : suite.tasks;
-  const { tasks, omitted } = join([asked, planNewAlone(question), { ...suite, tasks: added }]);
-  rejectUnusedOptions(question, { tasks, omitted, asked: asked.tasks });
-  rejectUnsupportedSuffixes(question);
-  rejectBypassedRules(question);
+export function planCheck(request: CheckRequest): Plan {
+  // Validate the variant now. A plan may consist only of random searches, whose models are never
+  // validated.
+  rejectBorrowedRules(buildModel(request.variant, {}), false);
+  if (request.variant.rollout !== undefined) rejectInRollout(request);
+  const asked = planAsked(request);
+  const suite = planSuite(selectSuite(request), request, asked);
+  // In a check of one scenario, even the optional search for a client's write must test a module's
+  // own invariants.
+  const added = isAboutOneScenario(request) ? suite.tasks.map(withOwnInvariants) : suite.tasks;
+  const { tasks, omitted } = joinParts([asked, planNewAlone(request), { ...suite, tasks: added }]);
+  rejectUnusedOptions(request, { tasks, omitted, asked: asked.tasks });
+  rejectUnsupportedSuffixes(request);
+  rejectBypassedRules(request);
 
-  const isNarrowed = question.named.length > 0;
+  const isNarrowed = request.named.length > 0;
   return {
-    question,
-    tasks: joinTasks(isNarrowed ? withSparingProofs(decideAboutPanics(tasks), question) : tasks),
+    question: request,
+    tasks: joinTasks(isNarrowed ? withSubsumingProofs(decideAboutPanics(tasks), request) : tasks),
     omitted,
     assessesCoverage: true,
   };
 }
 
-/** Asks the same question about a rollout's new variant (see plan-rollout.ts). */
-function planNewAlone(question: CheckRequest): Part {
-  if (question.variant.rollout === undefined) return join([]);
-  const alone = askAboutNew(question);
+/** For a rolling upgrade, plans the same check for the new variant alone (see plan-rollout.ts). */
+function planNewAlone(request: CheckRequest): Part {
+  if (request.variant.rollout === undefined) return joinParts([]);
+  const alone = askAboutNew(request);
   const asked = planAsked(withoutSafety(alone));
-  const { tasks, omitted } = join([asked, planTable(selectSuite(alone), alone, asked)]);
-  // A search that the variant evades prevents a PASS here too, and `--skip` has an effect if it leaves one out.
+  const { tasks, omitted } = joinParts([asked, planSuite(selectSuite(alone), alone, asked)]);
+  // Keep two kinds of omission: a search that the variant evades still prevents a PASS, and a
+  // skipped one shows that `--skip` had an effect.
   const kept = omitted.filter(({ verdict, cause }) => verdict === "unknown" || cause === "skipped");
   return {
-    tasks: withSparingProofs(tasks, alone).flatMap(adoptTask),
+    tasks: withSubsumingProofs(tasks, alone).flatMap(adoptTask),
     omitted: kept.map((result) => ({ ...result, search: adoptSearch(result.search) })),
   };
 }
 
-/** To name safety would require its proof, which no mixture has. So only the suite's searches test it. */
-function withoutSafety(question: CheckRequest): CheckRequest {
-  const others = lookUp(question.named, question).filter(({ kind }) => kind !== "safety");
-  return { ...question, named: others.map(nameOf) };
+/**
+ * Removes safety from the named properties. Naming it would require a proof, and none covers a
+ * mixed-version cluster. The suite's searches still test it.
+ */
+function withoutSafety(request: CheckRequest): CheckRequest {
+  const others = resolveNames(request.named, request).filter(({ kind }) => kind !== "safety");
+  return { ...request, named: others.map(nameOf) };
 }
 
 // What the user has asked for
 
-function planAsked(question: CheckRequest): Part {
-  const asked = lookUp(listAskedProperties(question), question);
-  rejectUnsupportedProperty(asked, question);
-  const parts = selectDeciders(question).flatMap(
-    ([listSearches, kinds, policy = policies.main]) => {
-      const properties = asked.filter(({ kind }) => kinds.includes(kind));
-      if (properties.length === 0) return [];
-      return listSearches(question).map((search) =>
-        planSearch(search, properties, policy, question),
-      );
-    },
-  );
+function planAsked(request: CheckRequest): Part {
+  const asked = resolveNames(listAskedProperties(request), request);
+  rejectUnsupportedProperty(asked, request);
+  const parts = selectDeciders(request).flatMap(([listSearches, kinds, policy = policies.main]) => {
+    const properties = asked.filter(({ kind }) => kinds.includes(kind));
+    if (properties.length === 0) return [];
+    return listSearches(request).map((search) => planSearch(search, properties, policy, request));
+  });
 
-  const { tasks, omitted } = join(parts);
-  // A module that rules out the suite's cluster is unknown, as it would be without `--property`.
-  const isUnknown = (reason?: string) => reason === excludesStart && !isAboutOneScenario(question);
+  const { tasks, omitted } = joinParts(parts);
+  // A property that was asked for but cannot be checked is an error. The exception is a module that
+  // excludes the suite's initial state: that is "unknown", as it would be without `--property`.
+  const isUnknown = (reason?: string) => reason === excludesStart && !isAboutOneScenario(request);
   for (const { property, search, reason, cause } of omitted)
     if (cause !== "skipped" && !isUnknown(reason))
       throw new UsageError(`${property} cannot be checked ${search.where}: ${reason}.`);
-  return { tasks: tasks.map((task) => withOwnInvariants(withUserLimits(task, question))), omitted };
+  return { tasks: tasks.map((task) => withOwnInvariants(withUserLimits(task, request))), omitted };
 }
 
 function rejectUnsupportedProperty(asked: readonly Property[], { variant }: CheckRequest): void {
-  const ofReads = asked.find(({ kind }) => kind === "reads");
+  const readProperty = asked.find(({ kind }) => kind === "reads");
   const lack = describeLack(variant, "reads");
-  if (ofReads !== undefined && lack !== null)
-    throw new UsageError(`${ofReads.name} cannot be checked, because ${lack}.`);
+  if (readProperty !== undefined && lack !== null)
+    throw new UsageError(`${readProperty.name} cannot be checked, because ${lack}.`);
 }
 
-function listAskedProperties(question: CheckRequest): readonly string[] {
-  if (question.named.length > 0 || !isAboutOneScenario(question)) return question.named;
+function listAskedProperties(request: CheckRequest): readonly string[] {
+  if (request.named.length > 0 || !isAboutOneScenario(request)) return request.named;
 
-  // A scenario's own list does not switch off the check of its reads, or a module's invariants.
-  const { properties = listScenarioProperties(question), budgets } =
-    buildAskedSetup(question).scenario;
+  // A scenario may list its own properties. Its reads and a module's invariants are checked in any
+  // case.
+  const { properties = listScenarioProperties(request), budgets } =
+    buildAskedSetup(request).scenario;
   return budgets.reads ? [...properties, "LinearizableReads", own] : [...properties, own];
 }
 
-/** Replaces a task's size by the user's limits. The suite never gets those: they could turn FAIL into PASS. */
+/**
+ * Replaces a task's size limit by the user's limits. The suite's tasks never get those, because a
+ * low limit could turn a FAIL into a PASS.
+ */
 function withUserLimits({ maxStates, ...unsized }: Task, { options }: CheckRequest): Task {
   const task = { ...unsized, ...pick(options, ["maxStates"]) };
   // The user's time limit covers the whole command, and the executor enforces it.
   return options.maxSeconds === undefined ? { ...task, maxSeconds: defaultMaxSeconds } : task;
 }
 
-/** Also tests a module's own invariants during a client's write. That is too slow for the suite. */
+/**
+ * Makes a task also test a module's own invariants during a client's write. That is too slow for
+ * the whole suite.
+ */
 export function withOwnInvariants(task: Task): Task {
   const { setup, skipped, progressOptions } = task;
   const writeInvariants = difference(listAllInvariants(setup.variant).map(nameOf), skipped).filter(
@@ -156,36 +173,38 @@ export function withOwnInvariants(task: Task): Task {
 
 // The suite
 
-function planTable(lines: readonly SuiteLine[], question: CheckRequest, asked: Part): Part {
-  const named = lookUp(question.named, question);
+/** Plans the tasks for some lines of the suite, apart from those that `asked` already has. */
+function planSuite(lines: readonly SuiteLine[], request: CheckRequest, asked: Part): Part {
+  const named = resolveNames(request.named, request);
   const parts = lines.flatMap(([listSearches, names, policy]) => {
-    const listed = lookUp(names, question);
+    const listed = resolveNames(names, request);
     const wanted = named.length === 0 ? listed : intersectionBy(listed, named, nameOf);
     if (wanted.length === 0) return [];
-    return listSearches(question).map((search) => {
-      const unasked = wanted.filter((property) => !covers(asked, search, property));
-      return planSearch(search, unasked, policy, question);
+    return listSearches(request).map((search) => {
+      const unasked = wanted.filter((property) => !isAlreadyPlanned(asked, search, property));
+      return planSearch(search, unasked, policy, request);
     });
   });
 
-  const { tasks, omitted } = join(parts);
-  const { effort = 1 } = question.options;
-  const enlarged = hurry(tasks, question).map((task) => enlarge(task, effort));
+  const { tasks, omitted } = joinParts(parts);
+  const { effort = 1 } = request.options;
+  const enlarged = shortenForQuickCheck(tasks, request).map((task) => applyEffort(task, effort));
   return { tasks: [...enlarged, ...repeatSamples(tasks, effort)], omitted };
 }
 
 /**
- * Puts a proof before its first fallback, if `--property` has left it out. LinearizableReads alone would
- * otherwise run nine samples that the proof of safety subsumes in a plain check.
+ * Adds each proof that `--property` has dropped, if it would make slower _fallback_ searches
+ * unnecessary. For example, LinearizableReads alone would otherwise run nine random searches, which
+ * a default check skips once safety is proved.
  */
-function withSparingProofs(tasks: readonly Task[], question: CheckRequest): Task[] {
+function withSubsumingProofs(tasks: readonly Task[], request: CheckRequest): Task[] {
   const planned: Task[] = [];
   for (const task of tasks) {
     const id = task.unlessProved;
     const proof = id === undefined ? undefined : subsumingProofs[id];
     if (proof !== undefined && !planned.some(({ search }) => search.id === id)) {
       const [, named] = proof;
-      planned.push(...planTable([proof], { ...question, named }, join([])).tasks);
+      planned.push(...planSuite([proof], { ...request, named }, joinParts([])).tasks);
     }
     planned.push(task);
   }
@@ -193,27 +212,31 @@ function withSparingProofs(tasks: readonly Task[], question: CheckRequest): Task
 }
 
 /** Tests whether a line of the suite would repeat what the user has asked for, and run no more often. */
-function covers({ tasks, omitted }: Part, search: Search, { name }: Property): boolean {
+function isAlreadyPlanned({ tasks, omitted }: Part, search: Search, { name }: Property): boolean {
   const { id } = search.name;
-  const certain = tasks.filter(
+  const unconditional = tasks.filter(
     ({ unlessProved }) => unlessProved === undefined || unlessProved === search.unlessProved,
   );
   return (
-    certain.some((task) => task.search.id === id && task.properties.includes(name)) ||
+    unconditional.some((task) => task.search.id === id && task.properties.includes(name)) ||
     omitted.some((result) => result.search.id === id && result.property === name)
   );
 }
 
 /**
- * A quick check turns to the short lag sooner, even if a step across the long one has defeated the renumbering.
- * Code that only the long lag runs then counts as not searched. A large cluster needs the proof with either lag.
+ * With `--quick`, gives up sooner on a scenario with a far-behind follower, and turns to its
+ * fallback, in which the follower is only a little behind. This applies even if the first search
+ * fails because indexes cannot be normalized. Code that runs only with the long lag then counts as
+ * not searched.
+ *
+ * A large cluster is left alone, because it needs the slow proof with either lag.
  */
-function hurry(tasks: readonly Task[], question: CheckRequest): readonly Task[] {
-  if (!question.options.quick || hasLargeCluster(question)) return tasks;
-  const ofScenarios = tasks.filter(({ scope }) => getScopeTraits(scope).keepsToScenario);
+function shortenForQuickCheck(tasks: readonly Task[], request: CheckRequest): readonly Task[] {
+  if (!request.options.quick || hasLargeCluster(request)) return tasks;
+  const scenarioTasks = tasks.filter(({ scope }) => getScopeTraits(scope).keepsToScenario);
   const hasFallback = (task: Task) =>
-    ofScenarios.includes(task) &&
-    ofScenarios.some(({ unlessProved }) => unlessProved === task.search.id);
+    scenarioTasks.includes(task) &&
+    scenarioTasks.some(({ unlessProved }) => unlessProved === task.search.id);
   return tasks.map((task) =>
     hasFallback(task) ? { ...task, skipsSlowProof: true, tolerates: ["notNormalized"] } : task,
   );
@@ -223,14 +246,17 @@ function hurry(tasks: readonly Task[], question: CheckRequest): readonly Task[] 
 const repetitionSpacing = 1_000_003;
 
 /** Applies `--effort` to a search or a proof that gives up at a size. */
-function enlarge(task: Task, effort: number): Task {
+function applyEffort(task: Task, effort: number): Task {
   const { scope, maxStates } = task;
   if (scope.kind === "anyNetwork" && scope.maxProofStates !== undefined)
     return { ...task, scope: { ...scope, maxProofStates: effort * scope.maxProofStates } };
   return maxStates === undefined ? task : { ...task, maxStates: effort * maxStates };
 }
 
-/** Applies `--effort` to the samples. Each repetition is a task, so that any number of workers can help. */
+/**
+ * Applies `--effort` to the random searches by repeating them with other seeds. Each repetition is
+ * a task, so any number of workers can share them.
+ */
 function repeatSamples(tasks: readonly Task[], effort: number): Task[] {
   return range(1, effort).flatMap((repetition) =>
     tasks.flatMap(({ search, scope, ...task }) => {
@@ -249,11 +275,11 @@ function planSearch(
   search: Search,
   wanted: readonly Property[],
   policy: Policy,
-  question: CheckRequest,
+  request: CheckRequest,
 ): Part {
-  // `--skip` may name an invariant that only a rollout's new variant has.
-  const owner = question.variant.rollout ? askAboutNew(question) : question;
-  const skipped = lookUp(question.options.skip ?? [], owner).map(nameOf);
+  // `--skip` may name an invariant that only the new variant of a rolling upgrade has.
+  const owner = request.variant.rollout ? askAboutNew(request) : request;
+  const skipped = resolveNames(request.options.skip ?? [], owner).map(nameOf);
   const omitted = wanted.flatMap((property): Result[] => {
     const skipReason = findSkipReason(search, property, skipped);
     if (skipReason === undefined) return [];
@@ -264,18 +290,19 @@ function planSearch(
   const checked = wanted.filter(({ name }) => !omitted.some(({ property }) => property === name));
 
   const { name, skipReason, mayExceedTiming, ...executions } = search;
-  const isDrawn = question.isCompared && isAboutOneScenario(question);
+  const isDrawn = request.isCompared && isAboutOneScenario(request);
   const tasks = groupForTasks(checked, search).map((group) => {
     const properties = group.map(nameOf);
     const progressOptions = {
       ...search.progressOptions,
       writeInvariants: difference(safetyProperties.map(nameOf), skipped),
-      // The page of a comparison draws the states that were searched for a livelock.
+      // The HTML report of a comparison draws the states that were searched for a livelock.
       foldsStates: isDrawn && group.includes(eventuallyStableLeader),
     };
     return { search: name, ...executions, properties, skipped, progressOptions, ...policy };
   });
-  // The base, and a search that may take the place of another, would only repeat what that leaves out.
+  // Report each omission once. A search of the base, or a fallback, would repeat those of the main
+  // search.
   const isRepeated = name.aside === "base" || search.unlessProved !== undefined;
   return { tasks, omitted: isRepeated ? [] : omitted };
 }
@@ -287,12 +314,15 @@ function groupForTasks(properties: readonly Property[], { scope }: Search): Prop
   );
 }
 
-const join = (parts: readonly Part[]): Part => ({
+const joinParts = (parts: readonly Part[]): Part => ({
   tasks: parts.flatMap(({ tasks }) => tasks),
   omitted: parts.flatMap(({ omitted }) => omitted),
 });
 
-function lookUp(names: readonly string[], { variant, customProperties }: CheckRequest): Property[] {
+function resolveNames(
+  names: readonly string[],
+  { variant, customProperties }: CheckRequest,
+): Property[] {
   const properties = names.flatMap((name): readonly Property[] =>
     name === own
       ? [

@@ -1,4 +1,10 @@
-/** Says how much depends on a task, and when it stops. The suite gives each task its policy. */
+/**
+ * Defines a task's _policy_: how much its results count toward the verdict (see verdict/roles.ts),
+ * and when it is canceled. The suite gives each task one.
+ *
+ * For example, once a check has found a livelock, further random searches are pointless. But the
+ * table of the main scenario is still completed, so that the user sees its other properties.
+ */
 
 import { hasSkippedPrerequisite, type TaskRequirements } from "#checker/verdict/decide-verdict.ts";
 import { isAboutSafety, isError, isViolation } from "#checker/verdict/result.ts";
@@ -11,11 +17,14 @@ import type { Result } from "./result.ts";
 export interface Policy {
   readonly role: TaskRole;
   /**
-   * Which violation, in this task or an earlier one, ends it. One of safety always does, since an unsafe
-   * protocol may have endless states. So does an error.
+   * Which violation, in this task or an earlier one, ends the task. A safety violation always does,
+   * since an unsafe protocol may have infinitely many states. So does an error.
    */
   readonly endsAt: "anyViolation" | "unsafety";
-  /** Makes it a *fallback*, which is left out if the search with this id succeeds. That must precede it. */
+  /**
+   * The ID of an earlier search. If that one succeeds, this task is skipped. Such a task is called
+   * a *fallback*.
+   */
   readonly unlessProved?: string;
 }
 
@@ -39,7 +48,7 @@ export const policies = {
 export const isEndedBy = (policy: Policy, result: Result): boolean =>
   isError(result) || (isViolation(result) && endsAtViolationOf(result.property, policy));
 
-/** Tests whether a finding of one of its own methods does. */
+/** Tests whether a finding of one of the task's own methods ends the task. */
 export function isEndedByFinding(
   task: Policy & Pick<TaskRequirements, "skipped">,
   asked: readonly Property[],
@@ -49,7 +58,8 @@ export function isEndedByFinding(
   if (!isViolated(finding) || task.skipped.includes(name) || !endsAtViolationOf(name, task))
     return false;
   if (hasSkippedPrerequisite(task, finding.property)) return false;
-  // The core also asks whether a leader lasts. That matters only if it refutes what the task asks.
+  // The core also checks for a stable leader as a prerequisite. A violation of that ends the task
+  // only if it refutes a property of the task.
   return (
     kind !== "progress" ||
     asked.some((each) => each === finding.property || isRefutedBy(each, finding))

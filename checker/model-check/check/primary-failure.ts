@@ -1,4 +1,11 @@
-/** Applies the rules of ../answer to the rows of a check, and picks the results that explain their answers. */
+/**
+ * Computes the overall verdict of a check's rows (see verdict/decide.ts), and picks the _primary
+ * failure_: the one result that best explains a FAIL or an UNKNOWN. The headline, the
+ * counterexample and the hint are all about that result.
+ *
+ * For example, if a variant both loses a committed entry and livelocks, the primary failure is the
+ * lost entry. `sortResults` in result.ts defines the order.
+ */
 
 import {
   combineVerdicts,
@@ -10,13 +17,13 @@ import { isError, verdicts } from "#checker/verdict/result.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { sortResults, type Result, type Row } from "./result.ts";
 
-const decideRow = ({ question, results }: Row) => decide(results, question.named);
+const decideRow = ({ question: request, results }: Row) => decide(results, request.named);
 
-/** Returns the answer to one question, or the worst answer to several. */
+/** Returns the verdict of one row, or the worst verdict of several. */
 export const decideOverallVerdict = (...rows: readonly Row[]): OverallVerdict =>
   combineVerdicts(rows.map((row) => decideRow(row).answer));
 
-/** Returns the error that the user gets in place of an answer, as when a module has thrown. */
+/** Returns the error that the user gets instead of a verdict, as when a module has thrown. */
 export function findFatalError(...rows: readonly Row[]): UsageError | undefined {
   const error = findPrevailingError(rows.flatMap(({ results }) => results));
   return error && new UsageError(...error.reason!.split("\n"));
@@ -32,7 +39,10 @@ export const findPrimaryFailure = (row: Row): Result | undefined => listPrimaryF
 export const listPrimaryFailures = (row: Row): Result[] =>
   sortResults(selectForEachProperty(decideRow(row).objections));
 
-/** Returns the result that stands for each property. One violation or doubt outweighs any "holds". */
+/**
+ * Returns one representative result for each property. A violation or an "unknown" outranks any
+ * "holds".
+ */
 export function selectForEachProperty(results: readonly Result[]): Result[] {
   const byProperty = Map.groupBy(results, ({ property }) => property);
   return [...byProperty.values()].map((all) => {

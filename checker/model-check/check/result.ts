@@ -1,10 +1,13 @@
 /**
- * Defines the *result* of a task: a verdict about one property, with its search and its evidence. It is the only
- * type between the core's findings and the screen. ../answer says what a list of results adds up to.
+ * Defines a *result*: the verdict about one property in one search, with its evidence. Tasks
+ * produce results, and all output is built from them. For example:
  *
  *     ElectionSafety          none found   under random faults
  *     ElectionSafety          holds        in the scenario rejoin
  *     EventuallyStableLeader  unknown      in the scenario rejoin    the search reached the time limit
+ *
+ * A check request and its results form a `Row`. verdict/decide.ts combines a row's results into
+ * PASS, FAIL or UNKNOWN.
  */
 
 import { sortBy } from "es-toolkit";
@@ -32,11 +35,11 @@ interface Subject {
   readonly isCutShort?: true;
 }
 
-/** How a result was found. That of a search which never began lacks this. */
+/** How a result was found. These fields are absent if the search never began. */
 export interface Provenance {
   readonly method: MethodName;
   readonly basis: MethodKind;
-  /** For a random execution, each step counts. */
+  /** The size of the search. A random search counts its steps. */
   readonly states: number;
   readonly bounds: Bounds;
   /** What "holds" assumes about a user's code. That was tested on the steps that ran, but not proved. */
@@ -44,16 +47,22 @@ export interface Provenance {
   readonly coverage?: Coverage;
 }
 
-/** What a search has found besides its verdict. It is only shown, and no rule of an answer reads it. */
+/**
+ * What a search has found besides its verdict. It is only displayed, and never affects the overall
+ * verdict.
+ */
 export interface ResultEvidence {
   /** The counterexample, or an execution that attains the worst case or raises a suspicion. */
   readonly trace?: Trace;
-  /** If the search has made up the initial state of that trace, that state in words. */
+  /** A description of the trace's initial state, if the search has generated it. */
   readonly start?: string;
   readonly worstCase?: NonNullable<Finding["worstCase"]>;
   readonly recovery?: RecoveryTimeEstimate;
   readonly picture?: NonNullable<MethodOutcome["folded"]>;
-  /** Where a change is worse or better than its base. The `trace` then shows the largest loss. */
+  /**
+   * Where a variant is worse or better than its base. The `trace` then shows the largest
+   * regression.
+   */
   readonly comparison?: Comparison;
   readonly notes?: readonly string[];
   /** Why a proof gave up, in a few words. `reason` has the details. */
@@ -64,30 +73,34 @@ export interface ResultEvidence {
   readonly hasReachedSize?: true;
   /** What kept growing until the search was stopped, so that a longer one is unlikely to end. */
   readonly growth?: string;
-  /** For a violation or a suspicion in a rollout: its execution has no upgrade, so the old variant does it alone. */
+  /**
+   * For a failure in a rolling upgrade: no member is upgraded in its execution, so the old variant
+   * fails by itself.
+   */
   readonly needsNoUpgrade?: true;
 }
 
-/** The kinds of search, in the order of the screen. None affects an answer. */
+/** The kinds of search, in the order of the output. The kind never affects the verdict. */
 export const searchKinds = [
   // The table
   "scenario",
   "simulation",
   "trace",
-  // The lines below it
-  // The rolling restart of a rollout
+  // The lines below the table. First, the rolling restart of an upgrade
   "oneUpgrade",
+  // The small scenarios of suite/faults, each with one common fault
   "everydayFault",
+  // Random searches
   "randomFaults",
   "randomStarts",
   // The proofs of safety, and of a stable leader
   "anyNetwork",
   "anyState",
-  // The default check of a rollout's new variant
+  // The default check of the new variant of an upgrade
   "alone",
-  // The code of a change that no search has run, or a known bug that none has found
+  // Code that no search has run, or a known bug that none has found
   "wholeCheck",
-  // The comparison of a change with its base
+  // The comparison of a modified variant with its base
   "baseComparison",
 ] as const;
 export type SearchKind = (typeof searchKinds)[number];
@@ -95,13 +108,16 @@ export type SearchKind = (typeof searchKinds)[number];
 /** Identifies a search. searches.ts defines them. */
 export interface SearchName {
   readonly kind: SearchKind;
-  /** Tells it from the others of its check, as in "member-down/mn-1". */
+  /** Unique within a check, as in "member-down/mn-1". */
   readonly id: string;
   /** Completes "the property holds …", as in "if mn-1 stays down". It is only ever printed. */
   readonly where: string;
   /** The scenario of a simulation. That of an exhaustive search is its `id`. */
   readonly scenario?: string;
-  /** Moves it from the variant's row of the table to that of the base, or to a line below the table. */
+  /**
+   * Shows the search in the base's row of the table, or in a line below the table, instead of in
+   * the variant's row.
+   */
   readonly aside?: "base" | "otherScenario";
 }
 
@@ -109,26 +125,35 @@ export interface SearchName {
 export const isInTable = ({ kind, aside }: SearchName): boolean =>
   aside === undefined && (kind === "scenario" || kind === "simulation" || kind === "trace");
 
-/** A question and its results, which are one row of a comparison. */
+/**
+ * A check request and its results. A comparison has one row for each variant and combination of
+ * options.
+ */
 export interface Row {
   readonly question: CheckRequest;
   readonly results: readonly Result[];
   /**
-   * The results that never affect the verdict. Most show whether a change is better than its base. The others
-   * are of searches that count only if they find something.
+   * The results that never affect the verdict. Most show whether a modified variant is better than
+   * its base. The others come from searches that count only if they find a violation.
    */
   readonly besideBase: readonly Result[];
-  /** For a change that fails, if its base was shown to fail too. It never affects the verdict. */
+  /**
+   * Set if a modified variant fails, and its base was shown to fail too. It never affects the
+   * verdict.
+   */
   readonly baseFailure?: BaseFailure;
   /** For a scenario that is too large, the undecided properties that hold with a shorter timeout. It is only advice. */
   readonly withShorterTimeout?: { readonly electionTick: number; readonly held: readonly string[] };
 }
 
-/** The base of a change violates the same property as the change (see blame-base.ts). */
+/** Says that the base of a modified variant violates the same property (see blame-base.ts). */
 export interface BaseFailure {
   /** The name of the base. */
   readonly base: string;
-  /** It does so when it takes the actions of the counterexample, or else in some way from its initial state. */
+  /**
+   * Whether the base fails on the same actions as the counterexample, or only in some way from the
+   * same initial state.
+   */
   readonly when: "sameActions" | "sameInitialState";
 }
 
@@ -143,7 +168,10 @@ export const hasSuspectedRun = ({ cause, trace }: Result): boolean =>
 export const boundsNewEntries = ({ bounds }: Result): boolean =>
   bounds?.maxNewEntries !== undefined;
 
-/** The same, or it holds only up to the number of campaigns that a search has reached. */
+/**
+ * Tests whether a method has limited a result further than its scope, by the growth of logs or the
+ * number of campaigns.
+ */
 export const hasOwnBound = (result: Result): boolean =>
   boundsNewEntries(result) || result.bounds?.searchedCampaigns !== undefined;
 
@@ -155,7 +183,10 @@ export const hasUnrecoveredRuns = ({ recovery }: Result): boolean =>
 export const isLivelock = (result: Result): boolean =>
   isViolation(result) && result.trace.claim.property === eventuallyStableLeader.name;
 
-/** Tests whether a change has a stable leader in the table's scenario, where its base livelocks. */
+/**
+ * Tests whether a modified variant has a stable leader in the table's scenario, although its base
+ * livelocks there.
+ */
 export const curesLivelock = (row: Row): boolean =>
   listScenarioResults(row).some(
     ({ property, verdict }) => property === eventuallyStableLeader.name && verdict === "holds",
@@ -188,7 +219,10 @@ const blamesLeaderForCommit = ({ property, search, trace }: Result, all: readonl
       other.trace?.claim.step === trace.claim.step,
   );
 
-/** Harm that a client can see comes before a broken internal rule, and a cause before its effects. */
+/**
+ * Ranks what a client can observe before a broken internal rule, and a cause before its effects.
+ * Lower ranks come first.
+ */
 function rankProperty({ property }: Result): number {
   const invariant = findInvariant(property);
   if (invariant !== null && invariant.kind !== "counter") return rankBySeverity(invariant);

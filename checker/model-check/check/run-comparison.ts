@@ -1,4 +1,9 @@
-/** Answers the task that compares a change with its base. The core checks one model, so it has no part in that. */
+/**
+ * Runs the task that compares a modified variant with its base, and converts the outcome into
+ * results. The comparison simulates both variants in the same situations, and may find, for
+ * example, that a write takes longer after the leader crashes. It bypasses the core, which checks
+ * only one model at a time.
+ */
 
 import type { Decision } from "#checker/verdict/decide-verdict.ts";
 import { confirmFinding } from "#checker/core/confirm.ts";
@@ -16,7 +21,10 @@ import { describeMeasuredDifference } from "./report/comparison.ts";
 import type { Result } from "./result.ts";
 import type { Task } from "./task.ts";
 
-/** Returns the comparison. If a member of the change panics, it returns a result for NoPanic too. */
+/**
+ * Returns the result of the comparison. If a member of the modified variant panics, it adds a
+ * result for NoPanic.
+ */
 export async function runComparison(
   task: Task & { scope: AgainstBaseScope },
   limits: Limits,
@@ -62,6 +70,7 @@ export async function runComparison(
   return [{ ...result, trace: { ...example.trace, reason } }];
 }
 
+/** Reports a panic as a violation if its trace is confirmed, and otherwise as a suspected one. */
 function decidePanic(trace: Trace | null, reason: string): Decision {
   const finding = trace && confirmFinding(claimViolation(noPanicInvariant, trace));
   return finding !== null && isViolated(finding)

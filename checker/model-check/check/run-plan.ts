@@ -1,11 +1,13 @@
 /**
- * Runs a check. Every check takes this path, and a comparison is several of them on one executor:
+ * Runs the tasks of a plan, and collects their results. Every check takes this path, and a
+ * comparison runs several plans on one executor:
  *
- *     question → plan.ts → tasks → an executor → run-task.ts → the core → results → ../answer
+ *     request → plan.ts → tasks → an executor → run-task.ts → the core → results → verdict/decide.ts
  *
- * Tasks run in parallel, but their results count in the order of the plan. Suppose that task 3 finds a
- * violation while task 1 is still running. We wait for task 1, and if that finds one too, it is the one
- * to be reported. So unless time or memory runs out, the answer does not depend on the threads.
+ * Tasks run in parallel, but their results count in the order of the plan. Suppose that task 3
+ * finds a violation while task 1 is still running. We wait for task 1, and if that finds one too,
+ * it is the one to be reported. So unless time or memory runs out, the output does not depend on
+ * the number of threads.
  */
 
 import { intersection, noop, partition, zip } from "es-toolkit";
@@ -35,14 +37,15 @@ export async function runChecks(
   execute: Executor,
   onProgress: OnProgress = noop,
 ): Promise<Row[]> {
-  // The plans take turns, so that a time limit does not fall on the last one alone.
+  // Interleave the tasks of the plans, so that a time limit does not fall on the last plan alone.
   const started = plans.map((): StartedTask[] => []);
   for (const tasks of zip(...plans.map(({ tasks }) => tasks)))
     for (const [i, task] of tasks.entries())
       if (task !== undefined) started[i]!.push(startTask(task, started[i]!, execute));
 
   const rows = await Promise.all(plans.map((plan, i) => collect(plan, started[i]!, onProgress)));
-  // A crash in the comparison with the base takes nothing from the answer, and its line says what happened.
+  // A crash in the comparison with the base does not affect the verdict, and the output reports it.
+  // So do not rethrow that one.
   const needed = rows.flatMap(({ results, besideBase }) => [
     ...results,
     ...besideBase.filter(({ property }) => property !== baseComparison.name),
@@ -50,7 +53,8 @@ export async function runChecks(
   if (decideOverallVerdict(...rows) !== "fail") rethrowCrash(needed);
   return await Promise.all(
     rows.map(async (row, i) => {
-      // A plan without coverage, as for `replay --on`, asks only about one execution of one variant.
+      // A plan that assesses no coverage, as for `replay --on`, is only about one execution of one
+      // variant.
       const baseFailure = plans[i]!.assessesCoverage ? await findBaseFailure(row, execute) : null;
       return baseFailure === null ? row : { ...row, baseFailure };
     }),
@@ -70,9 +74,9 @@ async function collect(
   onProgress: OnProgress,
 ): Promise<Row> {
   let row: Row = { question: plan.question, results: plan.omitted, besideBase: [] };
-  for (const [i, { task, cancellation, answer }] of started.entries()) {
+  for (const [i, { task, cancellation, pendingResults }] of started.entries()) {
     if (task.role === "shortcut") continue;
-    const results = cancellation.signal.aborted ? reportCancelled(task) : await answer;
+    const results = cancellation.signal.aborted ? reportCancelled(task) : await pendingResults;
     const [counted, shown] = partition(results, (result) => countsForVerdict(task.role, result));
     row = {
       ...row,
@@ -89,15 +93,16 @@ async function collect(
 
 interface StartedTask {
   readonly task: Task;
-  /** For a fallback, the tasks that can subsume it. */
+  /** If the task is a fallback, the earlier tasks whose success makes it unnecessary. */
   readonly proofs: readonly StartedTask[];
   readonly cancellation: AbortController;
-  readonly answer: Promise<Result[]>;
+  readonly pendingResults: Promise<Result[]>;
 }
 
 /**
- * A fallback first waits for its proof, and has no results if that succeeds. The tasks after it wait too. They
- * would otherwise enter the executor's queue before it, and hold back a violation that it finds.
+ * Submits a task to the executor. A fallback first waits for its proof, and is skipped if that
+ * succeeds. The tasks after it wait too. Otherwise, they would enter the executor's queue before
+ * it, and delay a violation that it finds.
  */
 function startTask(task: Task, earlier: readonly StartedTask[], execute: Executor): StartedTask {
   const proofs = listProofs(task, earlier);
@@ -106,8 +111,8 @@ function startTask(task: Task, earlier: readonly StartedTask[], execute: Executo
 
   async function run(): Promise<Result[]> {
     if (awaited.length > 0) {
-      const answers = await Promise.all(awaited.map(({ answer }) => answer));
-      if (subsumesFallbacks(answers.slice(0, proofs.length).flat())) return [];
+      const outcomes = await Promise.all(awaited.map(({ pendingResults }) => pendingResults));
+      if (subsumesFallbacks(outcomes.slice(0, proofs.length).flat())) return [];
     }
     return cancellation.signal.aborted ? [] : await execute(task, cancellation.signal);
   }
@@ -115,11 +120,14 @@ function startTask(task: Task, earlier: readonly StartedTask[], execute: Executo
     task,
     proofs,
     cancellation,
-    answer: run().catch((error: unknown) => leaveOpen(task, afterThrow(error))),
+    pendingResults: run().catch((error: unknown) => leaveOpen(task, afterThrow(error))),
   };
 }
 
-/** A scenario has a task for each kind of property. Those for other properties than the fallback's do not matter. */
+/**
+ * Lists the earlier tasks on which a fallback depends. A scenario has one task per kind of
+ * property, and only those that share a property with the fallback matter.
+ */
 function listProofs({ unlessProved, properties }: Task, earlier: readonly StartedTask[]) {
   const named = earlier.filter(({ task }) => task.search.id === unlessProved);
   const alike = named.filter(({ task }) => intersection(task.properties, properties).length > 0);
@@ -131,6 +139,9 @@ function cancelPointless(later: readonly StartedTask[], results: readonly Result
     if (results.some((result) => isEndedBy(task, result))) cancellation.abort();
 }
 
-/** A fallback might not have run anyway, so it is not listed among what was left unchecked. */
+/**
+ * Returns "not checked" for a canceled task's properties. A fallback might not have run anyway, so
+ * it gets no results.
+ */
 const reportCancelled = (task: Task): Result[] =>
   task.unlessProved === undefined ? leaveOpen(task, afterEnd) : [];

@@ -1,6 +1,10 @@
 /**
- * Answers one task on this thread. It hands the task to the core, which tries one method after another
- * (see methods.ts), and to-results.ts turns the core's conclusions into results.
+ * Runs one task on the current thread. Every executor ends up here. For "is etcd-3.6 safe in
+ * rejoin?", for example, it:
+ *
+ * 1. loads the variant's code, and looks up the properties by name;
+ * 2. lets the core try one method after another (see methods.ts);
+ * 3. converts the core's conclusions into results (see to-results.ts).
  */
 
 import { noop } from "es-toolkit";
@@ -26,7 +30,10 @@ interface TaskContext {
   readonly limits: Limits;
   /** The user's own properties, which the task may name. */
   readonly customProperties?: readonly Property[];
-  /** Receives all that is decided so far, which stands if this thread has to be ended. */
+  /**
+   * Receives the results that are decided so far, so that they survive if this thread has to be
+   * terminated.
+   */
   readonly onDecided?: (results: Result[]) => void;
 }
 
@@ -63,7 +70,7 @@ async function searchWithCore(
   const listed = refutation ? [refutation] : selectMethods(problem, task.progressOptions);
   const methods = listed.filter(({ name }) => name !== "untimed" || !task.skipsSlowProof);
 
-  // Only a change has code that a search might leave out.
+  // Measure coverage only for a modified variant, which has a change that a search might miss.
   const measured = setup.variant.rollout?.to ?? setup.variant;
   const meter = measured.base && new CoverageMeter(measured, scope);
   const checked = await checkModel(problem, limits.with({ maxStates }), {

@@ -44,7 +44,7 @@ type Exemption =
 
 export const fairTimeouts = "split votes end if random timeouts can end them";
 
-const ofNetwork: BoundsBySetting<NetworkModel> = {
+const networkBounds: BoundsBySetting<NetworkModel> = {
   delay: ({ delay }) => ({ delay }),
   order: ({ order }) => ({ order }),
   skew: ({ skew }) => ({ skew }),
@@ -58,13 +58,13 @@ const ofNetwork: BoundsBySetting<NetworkModel> = {
     ),
 };
 
-const ofSearch: BoundsBySetting<SearchBounds> = {
+const searchBounds: BoundsBySetting<SearchBounds> = {
   maxCampaigns: ({ maxCampaigns }) => ({ maxCampaigns: maxCampaigns ?? undefined }),
   capacity: "blocks no step of a search that says holds",
   countedStepDowns: "blocks no step of a search that says holds",
 };
 
-const ofScenario: BoundsBySetting<Scenario> = {
+const scenarioBounds: BoundsBySetting<Scenario> = {
   name: "is only a label or a default",
   defaultNetwork: "is only a label or a default",
   properties: "is only a label or a default",
@@ -87,8 +87,8 @@ const ofScenario: BoundsBySetting<Scenario> = {
   sparesLeaders: ({ sparesLeaders }) =>
     assume(sparesLeaders && "no fault affects a connected leader or candidate"),
   unlimitedFaults({ unlimitedFaults, flappingLinks, pauseTicks }) {
-    const ofMembers = pauseTicks === undefined ? "partitions" : "stalls";
-    return { recurring: unlimitedFaults && (flappingLinks ? "link failures" : ofMembers) };
+    const memberFaults = pauseTicks === undefined ? "partitions" : "stalls";
+    return { recurring: unlimitedFaults && (flappingLinks ? "link failures" : memberFaults) };
   },
   pauseTicks: ({ pauseTicks }) => ({ pauseTicks }),
   broken: (scenario) => ({ broken: withNames(scenario).broken?.map(formatNetworkLink) }),
@@ -113,18 +113,19 @@ const ofScenario: BoundsBySetting<Scenario> = {
 export function listScenarioBounds(setup: ModelSetup): Bounds {
   const { scenario, searchConfig, variant } = setup;
   const { events, ...bounds } = combine([
-    readSettings(ofScenario, scenario, setup),
-    readSettings(ofSearch, searchConfig.bounds, setup),
+    readSettings(scenarioBounds, scenario, setup),
+    readSettings(searchBounds, searchConfig.bounds, setup),
     listNetworkBounds(setup),
     assume(declaresNotices(variant.rules) && "a true notice comes before every tick"),
   ]);
   // An empty list reads "no new faults or requests", which is false if some need no budget.
-  const isCalm = !scenario.unlimitedFaults && !scenarioHasMembershipChanges(scenario);
-  return events!.length > 0 || isCalm ? { ...bounds, events } : bounds;
+  const hasOnlyBudgetedEvents =
+    !scenario.unlimitedFaults && !scenarioHasMembershipChanges(scenario);
+  return events!.length > 0 || hasOnlyBudgetedEvents ? { ...bounds, events } : bounds;
 }
 
 export const listNetworkBounds = (setup: ModelSetup): Bounds =>
-  readSettings(ofNetwork, setup.searchConfig.network, setup);
+  readSettings(networkBounds, setup.searchConfig.network, setup);
 
 function readSettings<Settings>(
   table: BoundsBySetting<Settings>,
@@ -150,8 +151,9 @@ const assume = (...conditions: (string | false | undefined)[]): Bounds => ({
 
 const withNames = (scenario: Scenario) => nameMembers(scenario, listScenarioMembers(scenario));
 
-const countMessages = (name: string, count: number, fate: string): Bounds => ({
-  events: count === 0 ? [] : [{ name, count, nouns: [`${fate} message`, `${fate} messages`] }],
+const countMessages = (name: string, count: number, outcome: string): Bounds => ({
+  events:
+    count === 0 ? [] : [{ name, count, nouns: [`${outcome} message`, `${outcome} messages`] }],
 });
 
 function describeBudgets(scenario: Scenario, { variant, searchConfig }: ModelSetup): Bounds {

@@ -1,9 +1,10 @@
 /**
- * Tries a user's scenario that is too large to search once more, with the shortest election timeout.
+ * Retries a user's scenario with the shortest election timeout, if it was too large to search.
  *
- * Each member's timer multiplies the states by the length of its timeout. So a scenario of five members that
- * exhausts every limit with 10 ticks may take seconds with 3. That is another model, though. A violation in it
- * is real, and is reported with that timeout. But if it has none, the user's question stays undecided.
+ * Each member's timer multiplies the states by the length of its timeout. So a scenario of five
+ * members that exhausts every limit with 10 ticks may take seconds with 3. That is a different
+ * model, though. A violation in it is real, and is reported with that timeout. But if it has none,
+ * the original check stays undecided.
  */
 
 import { omit } from "es-toolkit";
@@ -19,7 +20,10 @@ import { runCheck } from "./run-plan.ts";
 import { buildAskedSetup } from "./suite/searches.ts";
 import type { Executor } from "./task.ts";
 
-/** Returns the row of the second check if that fails, and otherwise the given row, with what has held there. */
+/**
+ * Returns the row of the retry if that fails. Otherwise, it returns the given row, and notes in it
+ * which properties held in the retry.
+ */
 export async function retryWithShortestTimeout(row: Row, execute: Executor): Promise<Row> {
   const plan = isTooLarge(row) ? planRetry(row.question) : null;
   if (plan === null) return row;
@@ -47,21 +51,22 @@ function isTooLarge(row: Row): boolean {
   if (!isUsersOwn || row.question.isCompared) return false;
   if (row.question.timeline !== undefined) return false;
 
-  const culprit = findPrimaryFailure(row);
-  if (culprit?.verdict !== "unknown" || culprit.cause === "suspicion") return false;
+  const failure = findPrimaryFailure(row);
+  if (failure?.verdict !== "unknown" || failure.cause === "suspicion") return false;
   return (
-    culprit.hasReachedSize === true ||
-    culprit.cause === "time" ||
-    culprit.cause === "memory" ||
-    culprit.cause === "states"
+    failure.hasReachedSize === true ||
+    failure.cause === "time" ||
+    failure.cause === "memory" ||
+    failure.cause === "states"
   );
 }
 
 /** Returns null if the timeout cannot be shortened. */
-function planRetry(question: CheckRequest): Plan | null {
-  const { scenario, searchConfig } = buildAskedSetup(question);
+function planRetry(request: CheckRequest): Plan | null {
+  const { scenario, searchConfig } = buildAskedSetup(request);
   const { delay, skew } = searchConfig.network;
-  // Timers that may expire at any time have no length. Members with their own would lose their proportions.
+  // With an unbounded delay or skew, there is no timeout to shorten. Members with timeouts of their
+  // own would lose their proportions.
   const hasOwnTimeouts = Object.values(scenario.memberOverrides ?? {}).some(
     (each) => each.electionTick,
   );
@@ -76,7 +81,7 @@ function planRetry(question: CheckRequest): Plan | null {
 
   try {
     return planCheck(
-      withOptions(question, { ...omit(question.options, ["electionTimeout"]), electionTick }),
+      withOptions(request, { ...omit(request.options, ["electionTimeout"]), electionTick }),
     );
   } catch (error) {
     // The scenario may begin with a timer that has already run for longer.

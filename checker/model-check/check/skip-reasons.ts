@@ -1,4 +1,11 @@
-/** Finds what keeps a property from being checked in a search. ../answer says what that means for it. */
+/**
+ * Decides whether a property must be skipped in a search, and why. For example, LinearizableReads
+ * cannot be checked for a module that declares reads unsupported, and liveness cannot be decided
+ * without a bound on the clock skew.
+ *
+ * The kind of reason determines whether the check can still pass (see `SkipReason` in
+ * verdict/decide-verdict.ts).
+ */
 
 import { withPrerequisites } from "#checker/core/properties/implications.ts";
 import { eventuallyStableLeader } from "#checker/core/properties/progress-properties.ts";
@@ -21,8 +28,10 @@ export function findSkipReason(
   skipped: readonly string[],
 ): SkipReason | undefined {
   const { scope, setup, skipReason } = search;
-  // A property that presupposes a skipped one would fail for the same reason.
-  const required = outlastsPremise(search, property) ? [property] : withPrerequisites([property]);
+  // A property that depends on a skipped one would fail for the same reason, so it is skipped too.
+  const required = isCheckedDespitePrerequisite(search, property)
+    ? [property]
+    : withPrerequisites([property]);
   if (required.some(({ name }) => skipped.some((each) => matchesName(each, name))))
     return { kind: "skipped", reason: "--skip leaves it out" };
   if (skipReason !== undefined) return skipReason;
@@ -40,26 +49,34 @@ export function findSkipReason(
   const undecidable = explainLackOfMethod(scope, setup, property);
   if (undecidable !== null) return { kind: "undecidable", reason: undecidable };
 
-  // A module promises its own invariants only within its `timing`, so the suite asks no more of a user's.
+  // A module guarantees its invariants only within its declared `timing`, so the suite holds a
+  // user's invariants to the same standard.
   const isTimed = property.kind === "user" && !search.mayExceedTiming;
   const conflict = findTimingConflict(setup, property.name, isTimed);
   return conflict === null ? undefined : { kind: "notPromised", reason: conflict };
 }
 
 /**
- * Whoever upgrades from etcd 3.3 to 3.4 must skip the livelock that both have after a fault. A rolling restart
- * causes no fault, so the elections of those restarts may still have a worst case, and a healthy mixed-version cluster must
- * still commit a write. If they livelock too, the result is skipped afterwards (see ../answer/decide-verdict.ts).
+ * Tests whether a property is still checked although its prerequisite, a stable leader, is skipped.
+ *
+ * For example, an upgrade from etcd 3.3 to 3.4 must skip the livelock that both have after a fault.
+ * But a rolling restart causes no fault. So its elections may still have a worst case, and a
+ * healthy mixed-version cluster must still commit a write. If those searches livelock too, their
+ * results are skipped afterward (see verdict/decide-verdict.ts).
  */
-function outlastsPremise({ setup, progressOptions }: Search, property: Property): boolean {
+function isCheckedDespitePrerequisite(
+  { setup, progressOptions }: Search,
+  property: Property,
+): boolean {
   if (!isRollingRestart(setup.scenario)) return false;
   if (submitsWrite(property)) return progressOptions?.writesOnlyWhenSettled === true;
   return isWorstCase(property) && property.getLimit === undefined;
 }
 
 /**
- * Without PreVote, a member that returns can depose one leader after another. So under faults, a mixture must have a
- * stable leader only if both variants have that rule. A rolling restart always requires one.
+ * Says why a rolling upgrade need not have a stable leader under faults, or returns null if it
+ * must. Without PreVote, a returning member can depose one leader after another, so this is
+ * required only if both variants have PreVote. A rolling restart without faults always requires it.
  */
 function explainTolerableLivelock(
   { variant: { rollout }, scenario }: Search["setup"],

@@ -1,8 +1,10 @@
 /**
- * Defines a *task*: one search for some properties, such as "is etcd-3.6 safe in the scenario rejoin?".
+ * Defines a *task*: one search for some properties, such as "is etcd-3.6 safe in the scenario
+ * rejoin?".
  *
- * A task and its results are plain JSON, so any thread or machine can answer it. It never has code or a
- * path. It names a module by its hash and a property by its name, and whoever runs it must have both.
+ * A task and its results are plain JSON, so any thread or machine can run it. It never contains
+ * code or a path. It names a module by its hash and a property by its name, and whoever runs it
+ * must have loaded both.
  */
 
 import type { Decision, TaskRequirements } from "#checker/verdict/decide-verdict.ts";
@@ -18,29 +20,39 @@ export interface Task extends TaskRequirements, Policy {
   /** The executions to examine, and the model that they are executions of. */
   readonly scope: AnyScope | AgainstBaseScope;
   readonly setup: ModelSetup;
-  /** The size at which each search ends. Unlike a time, it is the same on a busy machine. */
+  /**
+   * The number of states at which each search gives up. Unlike a time limit, it gives the same
+   * result on a busy machine.
+   */
   readonly maxStates?: number;
-  /** Only a task that the user has asked for has this, since it need not have a size. */
+  /**
+   * A time limit. Only a task that the user has asked for has one, since it may have no
+   * `maxStates`.
+   */
   readonly maxSeconds?: number;
-  /** Leaves out the proof without tick counters, which takes minutes if it crosses a long lag entry by entry. */
+  /**
+   * Skips the untimed proof, which takes minutes if a far-behind follower catches up one entry at a
+   * time.
+   */
   readonly skipsSlowProof?: true;
   readonly progressOptions: ProgressOptions;
 }
 
 /**
- * Answers a task somewhere: on this thread, in a pool of threads, or through a queue (see executors/).
- * It is called for many tasks at once, and should begin them in that order. It returns a result for each
- * property, even after a limit or an error (see failures.ts).
+ * Runs a task somewhere: on this thread, in a pool of threads, or through a queue (see executors/).
+ * It is called for many tasks at once, and should begin them in that order. It returns a result for
+ * each property, even after a limit or an error (see failures.ts).
  *
- * @param cancellation - Is aborted once nobody needs the answer.
+ * @param cancellation - Aborted once nobody needs the results.
  */
 export type Executor = (task: Task, cancellation: AbortSignal) => Promise<Result[]>;
 
 /**
- * Returns the results of a task that has not run, or not to its end.
+ * Returns the results of a task that has not run, or has not finished. Each undecided property gets
+ * the verdict `why`.
  *
- * @param known - What it had decided. After a limit, all of that stands. An error casts doubt on "holds",
- *   but a counterexample stays one.
+ * @param known - The results that the task had already decided. After a limit, all are kept. After
+ *   an error, only the counterexamples are, because "holds" can no longer be trusted.
  */
 export function leaveOpen(
   { search, properties }: Task,

@@ -1,4 +1,11 @@
-/** Turns the conclusions of the core into the results of a task. ../answer decides, and this file adds the evidence. */
+/**
+ * Converts the core's conclusions into the results of a task. verdict/decide-verdict.ts decides
+ * each verdict. This file adds what the output needs to explain it: the bounds, the method, the
+ * number of states, the trace and any notes.
+ *
+ * For example, the core's "undecided, time limit" becomes "unknown: the search reached the time
+ * limit, while own.counter kept growing".
+ */
 
 import { compact, sumBy, uniq } from "es-toolkit";
 
@@ -40,7 +47,8 @@ export function toResults(
   { conclusions, runs }: CheckedModel,
   coverage: Coverage | undefined,
 ): Result[] {
-  // A module may exclude some of the sizes that a sample was planned for.
+  // A module may exclude some of the cluster sizes that a random search was planned for, so report
+  // those that really ran.
   const sampledSizes = runs.flatMap(({ searches }) => searches.flatMap(({ sizes = [] }) => sizes));
   const bounds = withSizes(listBounds(task.scope, task.setup, task.properties), sampledSizes);
   const lackedResources = runs.some(({ stopReason }) => isResourceLimit(stopReason));
@@ -68,13 +76,17 @@ export function toResults(
     });
 }
 
-/** Adds to the reason for a missing answer what the user can do about it. */
+/**
+ * Decides a conclusion's verdict. If that is undecided because something kept growing, it adds that
+ * to the reason.
+ */
 function explainDecision(
   task: Task,
   conclusion: Conclusion,
 ): Decision & Pick<ResultEvidence, "growth"> {
   const decision = decideVerdict(task, conclusion, (reason) => describeWithAdvice(reason, task));
-  // Renumbering hides that a leader keeps appending, but no amount of time shows that it then commits a write.
+  // Normalization hides that a leader keeps appending entries. Name that as the growth, because no
+  // amount of time would show that it then commits a write.
   const appends = decision.cause === "time" && hasReason(conclusion.finding, "ownEntries");
   const growth = appends
     ? "the logs"
@@ -86,7 +98,10 @@ function explainDecision(
   return { ...decision, reason: `${decision.reason}, while ${growth} kept growing`, growth };
 }
 
-/** The capacity of a channel grows with the delay, so a fixed number could be lower than the one in effect. */
+/**
+ * Describes a reason. For a full channel, it suggests a capacity relative to the current one, which
+ * grows with the delay.
+ */
 function describeWithAdvice(reason: Reason, { setup }: Task): string {
   // `--set capacity` cannot be combined with `--from`.
   if (reason.kind !== "capacity" || setup.variant.rollout !== undefined)
@@ -95,7 +110,9 @@ function describeWithAdvice(reason: Reason, { setup }: Task): string {
   return `${describeReason(reason)}. To allow more than ${capacity}, use --set capacity=${4 * capacity}, which checks only one scenario`;
 }
 
-/** A method may cover less than its scope. */
+/**
+ * Adds the bounds that a method has imposed itself, since it may cover less than the task's scope.
+ */
 function narrowBounds(bounds: Bounds, finding: Finding): Bounds {
   if (finding.verdict !== "holds") return bounds;
   return { ...bounds, ...pickDefined(finding, ["maxNewEntries", "searchedCampaigns"]) };
@@ -129,7 +146,8 @@ function collectEvidence(
   if ("estimate" in finding) evidence.recovery = finding.estimate;
 
   const assumptions = listTestedAssumptions(run, setup.variant, finding.property);
-  // Within a number of campaigns, nothing was renumbered, although the same run may have done that for others.
+  // A search that was limited to a number of campaigns has normalized nothing, and so needs no
+  // assumptions, even if the same run made them for other properties.
   const isUnbounded = finding.verdict === "holds" && finding.searchedCampaigns === undefined;
   if (isUnbounded && assumptions.length > 0) evidence.assumes = assumptions;
   return evidence;
@@ -140,13 +158,17 @@ function listSearchesBehind({ property }: Finding, run: MethodRun, runs: readonl
   // After the search of a scenario, the same run may follow a client's write in further searches.
   if (submitsWrite(property)) return run.searches;
 
-  // A limit such as StepDowns:0 is an invariant, so its premise, a stable leader, has a search of its own.
-  const ofPremise =
+  // A limit such as StepDowns:0 is an invariant, so its prerequisite, a stable leader, has a search
+  // of its own.
+  const prerequisiteRun =
     property.kind === "counter" ? runs.findLast(({ method }) => method === "exact-progress") : run;
-  return compact(uniq([run, ofPremise]).map((each) => each?.searches[0]));
+  return compact(uniq([run, prerequisiteRun]).map((each) => each?.searches[0]));
 }
 
-/** Tests whether the execution behind a violation or a suspicion is that of a rollout, and has no upgrade. */
+/**
+ * Tests whether a failure in a rolling upgrade occurs in an execution in which no member is
+ * upgraded.
+ */
 function needsNoUpgrade({ finding, suspicion }: Conclusion): boolean {
   if (!isViolated(finding)) return suspicion?.needsNoUpgrade === true;
   const { rollout, steps } = finding.trace;
@@ -174,8 +196,8 @@ function summarizeFailedProof(finding: Finding, run: MethodRun, setup: ModelSetu
 }
 
 /**
- * With a delay, the exact search is seldom small enough, and its size is then no news. So this says why the
- * proof before it did not decide safety.
+ * Says why the proof before an exhaustive search did not decide safety. With a delay, that search
+ * is seldom small enough, so the proof's reason is the more useful one.
  */
 function explainMissingProof({ finding, run }: Conclusion, runs: readonly MethodRun[]): string[] {
   const proof = runs.find(({ method }) => method === "term-by-term");

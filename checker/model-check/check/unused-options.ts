@@ -1,8 +1,9 @@
 /**
- * Rejects an option that reaches no task of a plan. For example, `--property ElectionRounds --seed 7`
- * runs no random search, so a PASS would wrongly seem to be a second opinion.
+ * Rejects an option that affects no task of a plan. For example, `--property ElectionRounds --seed
+ * 7` runs no random search, so a PASS would wrongly seem to be a second opinion.
  *
- * ../options/ineffective-options.ts does the same for the options of a model, such as a fault that cannot occur.
+ * ../options/ineffective-options.ts does the same for the options of a model, such as a fault that
+ * cannot occur.
  */
 
 import { isAboutSafety } from "#checker/verdict/result.ts";
@@ -23,31 +24,34 @@ import type { Task } from "./task.ts";
 
 interface Planned {
   readonly tasks: readonly Task[];
-  /** Those of them that do not come from the suite. */
+  /** The tasks that the user has asked for, as opposed to those of the suite. */
   readonly asked: readonly Task[];
   readonly omitted: readonly Result[];
 }
 
 /** @throws UsageError if an option or a named property has no effect on these tasks. */
 export function rejectUnusedOptions(
-  question: CheckRequest,
+  request: CheckRequest,
   { tasks, asked, omitted }: Planned,
 ): void {
-  const { variant, options, named, label, customProperties } = question;
-  // A rollout's tasks include the default check of its new variant, which may have more invariants.
+  const { variant, options, named, label, customProperties } = request;
+  // A rolling upgrade includes the default check of its new variant, which may have more
+  // invariants.
   const lookUp = (names: readonly string[]) =>
     findProperties(names, variant.rollout?.to ?? variant, customProperties);
-  const isOneScenario = isAboutOneScenario(question);
+  const isOneScenario = isAboutOneScenario(request);
 
   if (options.quick && (isOneScenario || named.length > 0 || variant.base === undefined))
     throw new UsageError(
       "--quick applies only to the whole check of a module, a JSON variant, a mutant or a rolling upgrade, and not with --property or one scenario.",
     );
 
-  const ofSuite = lookUp(named).find(({ kind }) => kind === "recovery" || kind === "comparison");
-  if (isOneScenario && ofSuite !== undefined)
+  const suiteOnlyProperty = lookUp(named).find(
+    ({ kind }) => kind === "recovery" || kind === "comparison",
+  );
+  if (isOneScenario && suiteOnlyProperty !== undefined)
     throw new UsageError(
-      `${ofSuite.name} chooses its own faults, so it cannot be checked in a scenario.`,
+      `${suiteOnlyProperty.name} chooses its own faults, so it cannot be checked in a scenario.`,
     );
 
   const kinds = lookUp(tasks.flatMap(({ properties }) => properties)).map(({ kind }) => kind);
@@ -61,17 +65,17 @@ export function rejectUnusedOptions(
     );
 
   const isAddedEstimate = (task: Task) => isSimulation(task) && !asked.includes(task);
-  const hasAnswer = omitted.some(({ verdict }) => verdict === "unknown");
-  if (tasks.every(isAddedEstimate) && !hasAnswer)
+  const hasUnknownResult = omitted.some(({ verdict }) => verdict === "unknown");
+  if (tasks.every(isAddedEstimate) && !hasUnknownResult)
     throw new UsageError(`${label}: nothing is left to check.`);
 
-  for (const [name, usesOption, problem] of usersOfOptions) {
+  for (const [name, usesOption, problem] of optionRequirements) {
     if (options[name] !== undefined && !tasks.some(usesOption))
       throw new UsageError(`${formatOptionName(name)} has no effect: ${problem}.`);
   }
 
-  rejectUnusedTimers(question, tasks);
-  rejectIdleRules(question, tasks);
+  rejectUnusedTimers(request, tasks);
+  rejectIneffectiveRules(request, tasks);
 
   if (options.maxStates !== undefined && asked.length === 0)
     throw new UsageError(
@@ -104,9 +108,12 @@ function mayProveSafety({ scope, setup, properties }: Task): boolean {
   return properties.some((property) => isAboutSafety({ property })) && mayBoundNewEntries(setup);
 }
 
-/** The error names the variant, because another one in the same comparison may depend on the timeout. */
-function rejectUnusedTimers(question: CheckRequest, tasks: readonly Task[]): void {
-  const { variant, options } = question;
+/**
+ * Rejects a timer option if no task depends on the timeout. The error names the variant, because
+ * another one in the same comparison may depend on it.
+ */
+function rejectUnusedTimers(request: CheckRequest, tasks: readonly Task[]): void {
+  const { variant, options } = request;
   function requireEffect(option: string, member?: number): void {
     if (
       !tasks.some(
@@ -121,15 +128,15 @@ function rejectUnusedTimers(question: CheckRequest, tasks: readonly Task[]): voi
   for (const name of timerOptionNames)
     if (options[name] !== undefined) requireEffect(formatOptionName(name));
   for (const item of options.set ?? []) {
-    const member = findMemberWithTimeout(item, buildAskedSetup(question).scenario);
+    const member = findMemberWithTimeout(item, buildAskedSetup(request).scenario);
     if (member !== undefined) requireEffect(`--set ${item}`, member);
   }
 }
 
-function rejectIdleRules(question: CheckRequest, tasks: readonly Task[]): void {
+function rejectIneffectiveRules(request: CheckRequest, tasks: readonly Task[]): void {
   const setups = tasks.map(({ setup }) => setup);
-  for (const item of question.options.set ?? []) {
-    const rule = findFieldOfItem(item, buildAskedSetup(question).scenario);
+  for (const item of request.options.set ?? []) {
+    const rule = findFieldOfItem(item, buildAskedSetup(request).scenario);
     const occasion = findMissingOccasion(rule, setups);
     if (occasion !== undefined)
       throw new UsageError(
@@ -138,7 +145,11 @@ function rejectIdleRules(question: CheckRequest, tasks: readonly Task[]): void {
   }
 }
 
-const usersOfOptions = [
+/**
+ * For each option, a test that some task must pass for it to have an effect, and the message if
+ * none does.
+ */
+const optionRequirements = [
   ["seed", isRandom, "this check has no random search or simulation"],
   [
     "effort",

@@ -103,7 +103,9 @@ function findDefaultLead(
 ): string | null {
   if (role === "leader") return name;
   if (condition !== "up" && condition !== "isolated") return null;
-  const [leader, secondLeader] = cluster.filter((other) => other.role === "leader" && other.term === term);
+  const [leader, secondLeader] = cluster.filter(
+    (other) => other.role === "leader" && other.term === term,
+  );
   return leader !== undefined && secondLeader === undefined ? leader.name : null;
 }
 

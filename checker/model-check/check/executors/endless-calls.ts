@@ -74,7 +74,10 @@ function findExcessiveTime({ elapsedMs }: WatchedCall): string | null {
 /** However small the process is, it may grow by this much while it is within its limit. */
 const minAllowedGrowthMb = 512;
 
-/** The memory is that of the whole process, so the call is blamed only for growth that others do not explain. */
+/**
+ * Returns a message if the process has grown too much during one call. We can measure only the
+ * whole process, so the call is blamed only for growth that other threads cannot explain.
+ */
 function findExcessiveGrowth(
   { startMb, earlierThreads }: WatchedCall,
   limitMb: number,
@@ -93,12 +96,12 @@ function findExcessiveGrowth(
     // Under a small limit, a correct module that builds a large table gets here too.
     return `${describe(quarterOfLimitMb)}, or raise the memory limit of ${limitMb}MB.`;
   }
-  // Tasks that take turns start further threads, and those can double it.
+  // Subtract the threads that have started since, because those alone can double the process.
   const newThreadsMb = (startedThreads - earlierThreads) * threadMb;
   return growthMb - newThreadsMb > doublingMb ? `${describe(doublingMb)}.` : null;
 }
 
-/** Loading takes many calls, and a compiler. */
+/** Loading gets more time than one call, because it includes many calls and a compilation. */
 const maxLoadingMs = 3 * maxCallMs;
 
 /**

@@ -1,11 +1,13 @@
 /**
- * What both ends of the queue agree on: a command (queue.ts), and its workers (queue-worker.ts).
+ * The conventions that both ends of the Redis queue share: the command that submits tasks
+ * (queue.ts), and the workers that run them (queue-worker.ts).
  *
- * - Each version of quorate has a BullMQ queue for built-in variants, and one for each module. So versions
- *   never mix, and a worker gets only the tasks for which it has the code.
- * - A job's ID is the hash of its task. So commands that ask the same, at once or in turn, share one job.
- * - Beside each job, a Redis set lists the commands that wait for it. Once that is empty, the worker stops.
- * - Every key expires. Each end renews those that it uses, so Redis is empty a day after the last has left.
+ * - Each version of quorate has a BullMQ queue for built-in variants, and one for each module. So
+ *   versions never mix, and a worker gets only the tasks for which it has the code.
+ * - A job's ID is the hash of its task. So commands that need the same task share one job.
+ * - For each job, a Redis set lists the commands that wait for it. Once that is empty, the worker
+ *   stops the job.
+ * - Every key expires unless it is renewed, so Redis is empty a day after its last use.
  */
 
 import { createRequire } from "node:module";
@@ -23,15 +25,24 @@ import { toPlainLine } from "#traces/util/escape.ts";
 import { getQuorateSourceHash } from "#traces/util/package-files.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 
-/** Its `progress` has the results so far. It returns all results, or {@link abandoned}. */
+/**
+ * A job's `progress` holds the results so far. Its return value is all results, or {@link
+ * abandoned}.
+ */
 export type QueueJob = BullMQ.Job<Task, unknown>;
 
-/** The worker has stopped the task, because it is shutting down, or because no command was waiting. */
+/**
+ * The return value of a job that the worker has stopped, because it is shutting down or no command
+ * is waiting.
+ */
 export const abandoned = "abandoned";
 
 export const builtInQueue = "built-in";
 
-/** A worker builds a rollout from its two variants. So it goes to those that have the new module, or else the old. */
+/**
+ * Returns the name of the queue for a variant's tasks. A rolling upgrade goes to the workers that
+ * have its new module, or else its old one.
+ */
 export function nameQueue(variant: RaftVariant): string {
   const candidates = variant.rollout ? [variant.rollout.to, variant.rollout.from] : [variant];
   return candidates.find(({ rules }) => hasUserModule(rules))?.rules.module ?? builtInQueue;
@@ -177,8 +188,8 @@ function parseUrl(url: string): URL {
 }
 
 /**
- * A project may have older ones for its own use. package.json accepts any, or npm would refuse to install
- * quorate there.
+ * The oldest supported version of BullMQ and ioredis. package.json accepts any version, because npm
+ * would otherwise refuse to install quorate in a project that uses older ones itself.
  */
 const minMajorVersion = 5;
 

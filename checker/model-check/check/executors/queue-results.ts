@@ -1,7 +1,10 @@
 /**
- * Reads results from Redis, where anyone with access may have written them. They must have the right shape
- * and answer their task, their text is escaped, and the judge rules again on every counterexample.
- * Only a search could verify "holds", so for that the workers must be trusted.
+ * Validates the results that come back through Redis, where anyone with access may have written
+ * them. They must have the right shape and belong to their task. Their text is escaped, and every
+ * counterexample is replayed and judged again.
+ *
+ * A verdict of "holds" could be verified only by repeating the search, so for that the workers must
+ * be trusted.
  */
 
 import { cloneDeepWith, compact, intersection, isString } from "es-toolkit";
@@ -30,8 +33,11 @@ import { countSchema, nameSchema, strictObject, stringEnum } from "#traces/forma
 import { escapeUntrustedText } from "#traces/util/escape.ts";
 import { pickDefined } from "#traces/util/pick-defined.ts";
 
-/** Whether the same task would end the same way again. Its size is part of it, unlike time and memory. */
-const recurs: Record<ResultCause, boolean> = {
+/**
+ * For each cause, whether the same task would end the same way again. A limit on states is part of
+ * the task, but time and memory are not.
+ */
+const isRepeatableCause: Record<ResultCause, boolean> = {
   states: true,
   suspicion: true,
   ended: true,
@@ -46,9 +52,12 @@ const recurs: Record<ResultCause, boolean> = {
 
 /** Tests whether a later command may take a result instead of running its task. */
 export const isReusable = ({ cause, isCutShort }: Result): boolean =>
-  !isCutShort && (cause === undefined || recurs[cause]);
+  !isCutShort && (cause === undefined || isRepeatableCause[cause]);
 
-/** @throws If `value` is not a valid answer to the task, with a result for each of its properties. */
+/**
+ * Reads the final results of a task. Throws unless they are valid and include each of its
+ * properties.
+ */
 export function readAllResults(value: unknown, task: Task): Result[] {
   const results = readSomeResults(value, task);
   const missing = task.properties.find(
@@ -69,7 +78,8 @@ export function readSomeResults(value: unknown, task: Task): Result[] {
     if (trace === undefined || !isAboutTask(trace, property, task) || !isCounterexample(trace))
       reject(`the judge does not confirm that ${property} is violated`);
 
-  // What follows from the task need not be taken from Redis. Only a method's own bound does not.
+  // Recompute the bounds from the task instead of trusting Redis. Only the bounds that a method
+  // adds itself cannot be recomputed.
   const bounds = listBounds(task.scope, task.setup, task.properties);
   return results.map((result) => ({
     ...result,
@@ -97,13 +107,19 @@ function validateTraces({ trace, picture }: Result): void {
   }
 }
 
-/** Only the worker knows which of the planned sizes a sample has run. */
+/**
+ * Returns the cluster sizes that a random search has run. Only the worker knows them, but they must
+ * be among the planned ones.
+ */
 const readSampledSizes = ({ basis, bounds }: Result, { members = [] }: Bounds): number[] =>
   basis === "sample" && Array.isArray(bounds?.members)
     ? intersection<number>(members, bounds.members)
     : [];
 
-/** A true counterexample of another variant, property or scenario does not answer a task. */
+/**
+ * Tests whether a counterexample belongs to the task. A valid one for another variant, property or
+ * scenario must not be accepted.
+ */
 function isAboutTask(trace: Trace, name: string, task: Task): boolean {
   const { setup, scope, properties, skipped } = task;
   if (describeDifference(trace.rules, setup.variant.rules) !== null) return false;
@@ -112,17 +128,20 @@ function isAboutTask(trace: Trace, name: string, task: Task): boolean {
   const property = findClaimedInvariant(trace) ?? findProperty(name);
   const isInvariant = property !== null && ["safety", "reads", "user"].includes(property.kind);
   if (skipped.includes(name) || !(properties.includes(name) || isInvariant)) return false;
-  const premise = property === null ? undefined : findPrerequisite(property);
-  if (trace.claim.property !== name && trace.claim.property !== premise?.name) return false;
+  const prerequisite = property === null ? undefined : findPrerequisite(property);
+  if (trace.claim.property !== name && trace.claim.property !== prerequisite?.name) return false;
 
   const recorded = readAskedSetup(trace);
-  if (scope.kind !== "scenario") return couldBeDrawn(recorded, task);
+  if (scope.kind !== "scenario") return couldBeGenerated(recorded, task);
   const listSettings = ({ scenario, searchConfig }: ModelSetup) => [scenario, searchConfig.network];
   return describeDifference(listSettings(recorded), listSettings(setup)) === null;
 }
 
-/** A random search generates its initial states. But they are intact, and all members have the variant's rules. */
-function couldBeDrawn({ scenario }: ModelSetup, { scope, setup }: Task): boolean {
+/**
+ * Tests whether a random search could have generated an initial state. Its states are consistent,
+ * and all members have the variant's rules.
+ */
+function couldBeGenerated({ scenario }: ModelSetup, { scope, setup }: Task): boolean {
   if (scope.kind === "latency" || scope.kind === "anyState") return false;
   const { members = [] } = listBounds(scope, setup);
   return (
@@ -166,7 +185,7 @@ const resultsSchema = Type.Array(
     property: nameSchema,
     verdict: stringEnum(...verdicts),
     reason: optional(text),
-    cause: optional(stringEnum(...Object.keys(recurs))),
+    cause: optional(stringEnum(...Object.keys(isRepeatableCause))),
     stack: optional(text),
     isCutShort: optional(flag),
     method: optional(nameSchema),

@@ -42,12 +42,16 @@ interface WorkerOptions {
 }
 
 /**
- * A worker keeps renewing a lock on each of its jobs. If it is killed, another takes them after about 20
- * seconds. A job that has outlived several workers may be what kills them, so it fails.
+ * BullMQ's settings for taking over the jobs of a dead worker. A worker keeps renewing a lock on
+ * each of its jobs. If it is killed, another worker takes them after about 20 seconds. A job that
+ * has lost several workers may be what kills them, so it then fails.
  */
 const takeover = { lockDuration: 15_000, stalledInterval: 2000, maxStalledCount: 5 };
 
-/** A worker says this often that it is there. After three silences, commands take it for gone. */
+/**
+ * How often a worker announces that it is alive. After three missed announcements, commands
+ * consider it gone.
+ */
 const announcementSeconds = 2;
 
 /**
@@ -64,7 +68,8 @@ export async function serveQueue(connection: Connection, options: WorkerOptions)
   const logOnce = memoize(log);
   function reportError(error: Error): void {
     if (/NOPERM|ACL failure|can't (run|access)/.test(error.message)) refusal.abort(error);
-    // The connection reports its own loss. A reply such as OOM or READONLY may pass, so the worker waits.
+    // The connection logs its own loss. An error such as OOM or READONLY may be temporary, so the
+    // worker only logs it and waits.
     else if (error.name === "ReplyError")
       logOnce(`cannot work, because Redis answers: ${toPlainLine(error.message)}`);
   }

@@ -1,6 +1,9 @@
 /**
- * Answers tasks on other machines. Each task becomes a job in Redis, which some `quorate worker` runs.
- * queue-connection.ts says how the two find each other.
+ * The executor for `check --queue`, which runs tasks on other machines. Each task becomes a job in
+ * Redis, which some `quorate worker` runs. This end submits the jobs, and polls them until they
+ * have results.
+ *
+ * queue-connection.ts says how the two ends find each other.
  */
 
 import { randomUUID } from "node:crypto";
@@ -41,7 +44,7 @@ interface QueueOptions extends StopConditions {
 interface Request {
   readonly task: Task;
   readonly jobId: string;
-  /** Stands for this request among those that wait for the job. */
+  /** Identifies this request in the Redis set of those that wait for the job. */
   readonly token: string;
   /** Whether the job was seen unfinished. If not, its results are from an earlier command. */
   hasWaited: boolean;
@@ -81,7 +84,7 @@ export class TaskQueue {
     };
     this.#requests.add(request);
     try {
-      // The limits must apply even while Redis does not answer.
+      // Race against the limits, so that they apply even while Redis does not respond.
       const outcome = await Promise.race([
         this.#awaitResults(request),
         this.#awaitLimit(request, cancellation),
@@ -120,7 +123,10 @@ export class TaskQueue {
     return "interrupted";
   }
 
-  /** Polls a job until it has an answer. Whenever Redis lacks it, as after a restart, it is submitted. */
+  /**
+   * Polls a job until it has results. It submits the job whenever Redis lacks it, as after a
+   * restart of Redis.
+   */
   async #awaitResults(request: Request): Promise<Result[] | "interrupted"> {
     const { task, jobId } = request;
     const queue = this.#openQueue(nameQueue(task.setup.variant));
@@ -182,7 +188,10 @@ export class TaskQueue {
       );
   }
 
-  /** One request looks after a queue for all that are in it. */
+  /**
+   * Tests whether a request is this command's oldest in a queue. Only that one renews the queue's
+   * keys and looks for workers.
+   */
   #isFirstIn({ name }: Queue, request: Request): boolean {
     return (
       request === [...this.#requests].find(({ task }) => nameQueue(task.setup.variant) === name)

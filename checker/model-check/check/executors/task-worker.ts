@@ -1,4 +1,7 @@
-/** The entry point of a worker thread. It answers the requests of a pool (see threads.ts). */
+/**
+ * The entry point of a worker thread. It runs the tasks that the pool sends (see threads.ts), and
+ * posts back their progress and results.
+ */
 
 import { parentPort, workerData } from "node:worker_threads";
 

@@ -1,4 +1,7 @@
-/** Answers tasks on the caller's thread. A script needs that for a module or a property that is no file. */
+/**
+ * The executor that runs tasks on the caller's own thread. A script needs it when it passes a
+ * module or a property as an object, because functions cannot be sent to another thread.
+ */
 
 import type { Property } from "#checker/core/properties/properties.ts";
 import { runTask } from "#checker/model-check/check/run-task.ts";
@@ -11,7 +14,7 @@ import {
 } from "#checker/core/default-limits.ts";
 import { Turns } from "./turns.ts";
 
-/** Returns an executor that answers one task after the other. */
+/** Returns an executor that runs one task at a time. */
 export function createLocalExecutor(
   stop: StopConditions = {},
   customProperties: readonly Property[] = [],

@@ -1,8 +1,9 @@
 /**
- * Answers tasks on worker threads, each of which runs task-worker.ts.
+ * The default executor: a pool of worker threads, each of which runs task-worker.ts.
  *
- * A search polls its limits, so it normally stops by itself. But a module may loop forever. So no task
- * runs on the main thread, which stays free to end a worker, and to print what is known.
+ * A search polls its limits, so it normally stops by itself. But a user's module may loop forever.
+ * So no task runs on the main thread, which stays free to terminate a worker and to print the
+ * results so far.
  */
 
 import { on } from "node:events";
@@ -25,12 +26,12 @@ interface PoolOptions extends StopConditions {
   readonly threads?: number | undefined;
   /** The files whose properties the tasks may name. Modules must be loaded before the first task. */
   readonly propertyFiles?: readonly string[];
-  /** Receives a sign of life from the oldest running search, such as its number of states. */
+  /** Receives progress from the oldest running search, such as its number of states. */
   readonly onProgress?: (text: string) => void;
 }
 
 export interface Request {
-  /** Its responses repeat this, because a thread may also hold paused tasks. */
+  /** Each response repeats this ID, because one thread may also hold paused tasks. */
   readonly id: number;
   readonly task: Task;
   readonly deadlineMs: number;
@@ -46,7 +47,10 @@ export type Response =
   | { readonly kind: "progress"; readonly text: string; readonly states: number }
   | { readonly kind: "decided" | "done"; readonly results: Result[] };
 
-/** The time that a task has to stop by itself. A debugger or a test may need more. */
+/**
+ * How long a task may run past its limit before its thread is terminated. A debugger or a test may
+ * need more.
+ */
 const graceMs = Number(process.env["QUORATE_GRACE_MS"]) || 1300;
 
 const pollMs = 20;
@@ -56,9 +60,9 @@ export class ThreadPool {
   readonly size: number;
   readonly #turns: Turns;
   readonly #workers = new Set<Worker>();
-  /** Those that we have ended, because a task did not stop in time. */
+  /** The workers that we have terminated, because a task did not stop in time. */
   readonly #abandoned = new Set<Worker>();
-  /** The thread of each unanswered request, by its ID, the oldest first. */
+  /** The worker of each running request, by the request's ID, oldest first. */
   readonly #busy = new Map<number, Worker>();
   /** The `activeRequest` of each thread. */
   readonly #activeRequests = new WeakMap<Worker, Int32Array>();
@@ -103,6 +107,10 @@ export class ThreadPool {
     await Promise.all([...this.#workers].map((worker) => worker.terminate()));
   }
 
+  /**
+   * Sends a task to a worker and waits for its results. If another task kills that worker, it
+   * starts over on a new one.
+   */
   async #ask(
     task: Task,
     turn: Turn,
@@ -167,8 +175,11 @@ export class ThreadPool {
   }
 
   /**
-   * A pool of one uses the thread of its paused tasks, whose code is compiled and whose caches are full. With
-   * more threads, two long tasks could end up on one of them while another is idle.
+   * Returns a free worker, and starts one if necessary.
+   *
+   * A pool of one shares its worker with the paused tasks, because that has compiled code and full
+   * caches. A larger pool does not, since two long tasks could end up on one worker while another
+   * is idle.
    */
   #takeWorker(): Worker {
     const taken = new Set(this.size === 1 ? [] : this.#busy.values());

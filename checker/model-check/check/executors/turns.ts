@@ -9,12 +9,15 @@
 import { Semaphore } from "es-toolkit";
 
 /**
- * The tasks divide the remaining time equally, so some is always left, however many are large. A pause may cost a new
- * thread that must compile its code again, so a turn lasts at least this share of that time. A check that has time
- * enough then seldom pauses at all.
+ * The minimum length of a turn, as a share of the remaining time. Otherwise, the tasks divide that
+ * time equally, so that some is always left. Pausing may cost a new thread that must compile its
+ * code again, and with this minimum a check that has enough time seldom pauses at all.
  */
 const minShareOfRest = 1 / 3;
-/** A paused search keeps its memory, so a turn lasts at least this share of the whole time. */
+/**
+ * The minimum length of a turn, as a share of the whole time. It limits the number of paused
+ * searches, each of which keeps its memory.
+ */
 const minShare = 1 / 50;
 
 export class Turns {
@@ -43,7 +46,10 @@ export class Turns {
     this.#waiting -= 1;
   }
 
-  /** The check first gets a chance to cancel the next task. */
+  /**
+   * Frees a thread. This is deferred, so that the check can first cancel the next task if it has
+   * become pointless.
+   */
   release(): void {
     setImmediate(() => this.#semaphore.release());
   }
@@ -77,7 +83,10 @@ export class Turn {
     this.#sinceMs = Date.now();
   }
 
-  /** Frees the thread. A task that has ended during a pause is still in the queue for one. */
+  /**
+   * Frees the thread. A task that ends during a pause is still queued for a thread, so it first
+   * waits for that.
+   */
   async end(): Promise<void> {
     await this.#pause;
     this.turns.release();

@@ -1,4 +1,7 @@
-/** Starts worker threads, and watches them. */
+/**
+ * Starts worker threads with memory and compiler settings that suit a search, and watches each for
+ * a user's code that hangs (see endless-calls.ts).
+ */
 
 import { pathToFileURL } from "node:url";
 import { setFlagsFromString } from "node:v8";
@@ -10,7 +13,10 @@ import { UsageError } from "#traces/util/usage-error.ts";
 import { watchUserCalls } from "./endless-calls.ts";
 import { readMemoryLimitMb } from "#checker/core/memory-limit.ts";
 
-/** V8 may abort the whole process when a heap is full, so our own limits must come first. */
+/**
+ * How far V8's heap limit lies above ours. V8 may abort the whole process when a heap is full, so
+ * our own limit must be reached first.
+ */
 const heapReserveMb = 256;
 
 /**
@@ -42,7 +48,8 @@ export function startWorker(workerData: unknown): Worker {
 
   const stopWatching = watchUserCalls(readCall, limitMb, (problem) => {
     void worker.terminate();
-    // The thread is stuck, and cannot throw. Its owner is told as it would be of an uncaught error.
+    // The thread is stuck and cannot throw, so emit the error for it, as if it were an uncaught
+    // one.
     if (worker.listenerCount("error") > 0) worker.emit("error", new UsageError(problem));
   });
   worker.on("exit", stopWatching);

@@ -1,4 +1,7 @@
-/** Renders the table of a simulated timeline in the HTML report. report/outages.ts has its words. */
+/**
+ * Renders the table of a simulated timeline in the HTML report. Its text comes from
+ * report/outages.ts.
+ */
 
 import type { OutageReport } from "#checker/model-check/check/report/outages.ts";
 import { Prose } from "#traces/render/html/page-helpers.tsx";

@@ -1,4 +1,7 @@
-/** Plots the simulated recovery times of the rows of a comparison. */
+/**
+ * Plots the simulated recovery times in the HTML report, with one curve per row of the check. A
+ * curve shows, for each duration, the probability that an outage lasts longer than that.
+ */
 
 import { chunk, range, sumBy, uniq } from "es-toolkit";
 import type { ComponentProps } from "preact";
@@ -14,7 +17,10 @@ interface RecoveryPlotProps extends Pick<ComponentProps<typeof TailPlot>, "mark"
   readonly rows: readonly { label: string; recovery?: RecoveryTimeEstimate | undefined }[];
 }
 
-/** Returns the chance of a longer outage at each tick, as far as the sample reaches. */
+/**
+ * Builds one curve: the probability of a longer outage at each tick, for as long as enough
+ * simulated runs remain.
+ */
 export function buildCurve(label: string, estimate: RecoveryTimeEstimate): Curve {
   const { distribution, tickMs, unrecovered, horizonMs, tailEnd } = estimate;
   if (unrecovered.value > 0)

@@ -1,4 +1,12 @@
-/** Draws the folded state spaces of the rows of a comparison, side by side. */
+/**
+ * Draws a summary of each row's state space in the HTML report, side by side, so that a reader can
+ * see where a livelock comes from.
+ *
+ * A search has thousands of states, so they have been grouped into a few _boxes_, such as "No
+ * leader" and "Stable leader". An _arrow_ is a kind of transition between boxes, such as "elected".
+ * A _loop_ is a cycle of arrows that can repeat forever, and links to its counterexample. dagre
+ * computes the layout, and this file renders it as SVG.
+ */
 
 import { Graph, layout } from "@dagrejs/dagre";
 import { compact, sortBy, sumBy, uniq } from "es-toolkit";
@@ -47,7 +55,9 @@ function describeArrow(
 const formatStates = (count: number) =>
   `${count.toLocaleString("en")} state${count === 1 ? "" : "s"}`;
 
-/** Words a state space. Equal boxes, arrows and loops of different rows get equal IDs. */
+/**
+ * Adds the labels to a state space. Equal boxes, arrows and loops of different rows get equal IDs.
+ */
 function describeStateSpace(space: StateSpace, staleMember: string) {
   const boxes = space.boxes.map((box, i) => ({
     ...box,

@@ -1,9 +1,10 @@
 /**
- * Says where `--set` has also changed what a leader remembers of another member.
+ * Warns when `--set` has also changed what a leader remembers about another member.
  *
  * Unless a scenario gives that record, it is derived from the logs (see initial-leader.ts). So
- * `--set mn-1.index=0` looks like a wiped disk, but describes a member that never had any entries, and a leader
- * that knows this. The check passes, whereas a member that has really lost its entries panics.
+ * `--set mn-1.index=0` looks like a wiped disk, but describes a member that never had any entries,
+ * and a leader that knows this. The check passes, whereas a member that has really lost its entries
+ * panics.
  */
 
 import { omit } from "es-toolkit";
@@ -25,13 +26,13 @@ export function describeChangedRecords({ variant, options }: CheckRequest): stri
   const before = listSpecs(buildModel(variant, omit(options, ["set"])));
   const after = listSpecs(setup);
 
-  return members.flatMap((leader, l) => {
+  return members.flatMap((leader, leaderIndex) => {
     // A member that --set has made a leader had no records that could change.
-    if (before[l]!.role !== "leader" || after[l]!.role !== "leader") return [];
+    if (before[leaderIndex]!.role !== "leader" || after[leaderIndex]!.role !== "leader") return [];
     const changes = members.flatMap(({ node, name }, i) => {
-      if (i === l) return [];
-      const old = createInitialProgress(node, before[i]!, before[l]!);
-      const text = describeChange(old, createInitialProgress(node, after[i]!, after[l]!));
+      if (i === leaderIndex) return [];
+      const old = createInitialProgress(node, before[i]!, before[leaderIndex]!);
+      const text = describeChange(old, createInitialProgress(node, after[i]!, after[leaderIndex]!));
       return text === null ? [] : { name, text };
     });
     return [...Map.groupBy(changes, ({ text }) => text)].map(([text, alike]) => {

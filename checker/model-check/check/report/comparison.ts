@@ -1,5 +1,6 @@
 /**
- * Words the comparison of a change with its base:
+ * Formats the comparison of a modified variant with its base, which simulates both in the same
+ * situations:
  *
  *     Versus its base  worse  if the leader crashes, a write takes 3.3 s instead of 2.1 s (simulated
  *                             means, a latency of 100 ms, 3 members). Better: if …
@@ -20,8 +21,11 @@ import { formatList, formatWithThousandsSeparators as formatCount } from "#trace
 export const findComparison = ({ results, besideBase }: Row): Result | undefined =>
   [...results, ...besideBase].find(({ comparison }) => comparison !== undefined);
 
-/** Names each measure within the claim that a change is no worse, so a new one cannot be left out of it. */
-const figureNames: Record<Measure, string> = {
+/**
+ * The name of each measure in the claim "no worse in …". It is a record, so that a new measure
+ * cannot be forgotten there.
+ */
+const measureNames: Record<Measure, string> = {
   write: "waiting times",
   read: "waiting times",
   catchUp: "waiting times",
@@ -32,17 +36,24 @@ const figureNames: Record<Measure, string> = {
   snapshots: "snapshots",
 };
 
-/** All that the comparison measures. A change that sends twice as many heartbeats is no worse in these. */
-export const comparedFigures = formatList(uniq(Object.values(figureNames)), "or");
+/**
+ * Everything that the comparison measures. The output lists it, because a variant can be worse in
+ * other ways, such as by sending twice as many heartbeats.
+ */
+export const comparedFigures = formatList(uniq(Object.values(measureNames)), "or");
 
-/** Gives the largest loss and the largest gain. If the user has not asked for the comparison, one is enough. */
+/**
+ * Describes the largest regression and the largest improvement. If the user has not asked for the
+ * comparison, it gives only one of them.
+ */
 export function describeComparison({ comparison, bounds }: Result, isAsked = true) {
   const { differences, cases } = comparison!;
   const [loss, gain] = ["worse", "better"].map((wanted) =>
     differences.find(({ direction }) => direction === wanted),
   );
   const gaps = describeGaps(comparison!);
-  // An undecided case may hide a loss, so "better" must mention it.
+  // An undecided case may hide a regression, so the short form of "better" is allowed only if there
+  // is none.
   const largest = loss ?? (gaps.length === 0 ? gain : undefined);
   if (!isAsked && largest !== undefined)
     return { status: largest.direction, text: describeMeasuredDifference(largest, "simulated, ") };
@@ -93,18 +104,20 @@ const subjects: Record<Exclude<Measure, "elections" | "failedTransfers" | "snaps
   catchUp: "catching up",
 };
 
+/** Returns a text such as "a write takes 3.3 s instead of 2.1 s". */
 export function describeFigures({ measure, changed, base }: Difference): string {
   if (measure === "failedTransfers")
     return `${Math.round(100 * changed.mean)} % of transfers fail instead of ${Math.round(100 * base.mean)} %`;
-  // Rounding must not make the two figures look equal.
+  // Use enough digits that the two numbers do not look equal.
   const unit = isTime(measure) ? 1000 : 1;
   const digits = Math.max(1, Math.ceil(-Math.log10(Math.abs(changed.mean - base.mean) / unit / 2)));
-  const [mine, its] = [changed, base].map(({ mean, givenUp }) => {
+  const [changedText, baseText] = [changed, base].map(({ mean, givenUp }) => {
     const number = Number((mean / unit).toFixed(Math.min(digits, 4)));
     return `${givenUp > 0 ? "at least " : ""}${number}`;
   });
   if (measure === "snapshots")
-    return `${mine === "1" ? "1 snapshot is" : `${mine} snapshots are`} sent instead of ${its}`;
-  if (measure !== "elections") return `${subjects[measure]} takes ${mine} s instead of ${its} s`;
-  return `${mine === "1" ? "there is 1 election" : `there are ${mine} elections`} instead of ${its}`;
+    return `${changedText === "1" ? "1 snapshot is" : `${changedText} snapshots are`} sent instead of ${baseText}`;
+  if (measure !== "elections")
+    return `${subjects[measure]} takes ${changedText} s instead of ${baseText} s`;
+  return `${changedText === "1" ? "there is 1 election" : `there are ${changedText} elections`} instead of ${baseText}`;
 }

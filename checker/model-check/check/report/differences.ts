@@ -1,4 +1,7 @@
-/** Says what sets variants apart, as in "etcd-3.5 has PreVote, unlike etcd-3.4, and differs from it in 4 other rules.". */
+/**
+ * Explains how the variants of a comparison differ, so that a reader can tell why their verdicts
+ * do. For example: "etcd-3.5 has PreVote, unlike etcd-3.4, and differs from it in 4 other rules."
+ */
 
 import { partition, uniqBy, windowed, without } from "es-toolkit";
 
@@ -19,7 +22,7 @@ import { formatCountWithNoun, formatList } from "#traces/util/format.ts";
  */
 export function contrastRows(rows: readonly Row[], verbose = false): string[] {
   const variants = uniqBy(
-    rows.map(({ question }) => question.variant),
+    rows.map(({ question: request }) => request.variant),
     ({ name }) => name,
   );
   if (variants.length === 1) return [];
@@ -32,7 +35,11 @@ export function contrastRows(rows: readonly Row[], verbose = false): string[] {
   ];
 }
 
-/** Two forms of one release differ just as their suffixes say. PreVote is still named, as the main remedy. */
+/**
+ * Tests whether the names of two variants already say how they differ, as with "etcd-3.6" and
+ * "etcd-3.6+no-fsync". A difference in PreVote is still spelled out, because it is the main fix for
+ * livelocks.
+ */
 const isToldByNames = (a: RaftVariant, b: RaftVariant): boolean =>
   a.name.split("+")[0] === b.name.split("+")[0] && a.rules.preVote === b.rules.preVote;
 
@@ -61,7 +68,7 @@ export const formatLacks = (features: readonly OptionalFeature[]): string =>
 function describeRules({ name, rules }: RaftVariant, other: RaftVariant, verbose: boolean): string {
   const otherValues = listRuleValues(other.rules);
   const changed = [...listRuleValues(rules)]
-    // The wording of log lines is no behavior.
+    // The wording of log lines does not affect behavior.
     .filter(([rule, value]) => rule !== "wording" && value !== otherValues.get(rule))
     .map(([rule, value]) => `${rule}=${value}`);
   if (changed.length === 0) return `${name} has the same rules as ${other.name}.`;

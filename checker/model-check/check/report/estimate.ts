@@ -1,11 +1,18 @@
-/** Formats estimates with only their significant digits. */
+/**
+ * Formats the estimates of a simulation with no more digits than its runs justify. For example,
+ * 1.2345 with a standard error of 0.05 is printed as "1.2", and a chance of 0.00017 as "1 in
+ * 6,000".
+ */
 
 import type { Estimate } from "#checker/core/findings/recovery-estimate.ts";
 import { formatWithThousandsSeparators } from "#traces/util/format.ts";
 
 /**
- * Formats an estimate in multiples of `unit`. Its standard error is at most 1 in the last digit.
- * It has up to `maxDigits` digits, and is given as a range on request, or if not even the first is significant.
+ * Formats an estimate so that its standard error is at most 1 in the last digit. If not even the
+ * first digit is significant, it gives a range instead.
+ *
+ * @param unit - The estimate is divided by this, as in 1000 to print milliseconds as seconds.
+ * @param isRange - Whether to give a range in any case.
  */
 export function formatEstimate(
   { value, low, high }: Estimate,

@@ -3,13 +3,14 @@
  *
  *     index.html    the counterexample of a check that fails, and otherwise its results
  *     report.json   the results, for a script
- *     junit.xml     the results, for a CI
- *     trace.json    the first counterexample or, without one, the way into a suspected state, or a worst case
- *     stuck.json    the way into a state from which only lucky timeouts led out, unless that is trace.json
- *     worse.html    a run in which a change does worse than its base, and that as a trace in worse.json
+ *     junit.xml     the results, for a CI system
+ *     trace.json    the first counterexample, or else the run behind a suspected violation, or a worst case
+ *     stuck.json    a run into a state that only favorable timeouts ended, unless that is trace.json
+ *     worse.html    a run in which a variant does worse than its base; worse.json is its trace
  *
- * A comparison adds row-2.json, row-1.html, row-1-loop-1.html and so on. Before a check begins, it empties
- * its default directory of all these. So even if it is killed, no earlier PASS is taken for its answer.
+ * A comparison adds row-2.json, row-1.html, row-1-loop-1.html and so on. Before a check begins, it
+ * removes all of these from its default directory. So even if it is killed, an earlier PASS cannot
+ * be mistaken for its result.
  */
 
 import { readdirSync } from "node:fs";
@@ -39,7 +40,10 @@ import { buildReport } from "./json.ts";
 import { formatJunitReport } from "./junit.ts";
 import type { SavedFiles } from "./saved-files.ts";
 
-/** The playground draws a trace. It builds on the checker, so the command passes it in. */
+/**
+ * Renders a trace with the playground. This folder may not import the playground, so the command
+ * passes the function in.
+ */
 type RenderTracePage = (trace: Trace, options?: ReportPageOptions) => Promise<string>;
 
 /** Every name that a check can write. */
@@ -48,7 +52,7 @@ const checkFileName =
 
 /** Returns a path such as traces-out/etcd-3.4-vs-etcd-3.5. */
 export function nameDirectory(rows: readonly { readonly question: CheckRequest }[]): string {
-  const variants = uniq(rows.map(({ question }) => question.variant.name));
+  const variants = uniq(rows.map(({ question: request }) => request.variant.name));
   return join("traces-out", sanitizeFileName(variants.join("-vs-")));
 }
 
@@ -58,30 +62,39 @@ export function selectTrace(rows: readonly Row[]): Trace | undefined {
   if (counterexample !== undefined) return counterexample;
 
   const traced = sortResults(rows.flatMap(({ results }) => results)).filter(({ trace }) => trace);
-  // A note on the screen speaks of a stuck run, so that matters more than the worst case of a count.
+  // The output has a note about a stuck run, so prefer that trace to the worst case of a count.
   const preferred = traced.find(
     (result) => isViolation(result) || result.verdict === "unknown" || hasStuckRun(result),
   );
   return (preferred ?? traced[0])?.trace;
 }
 
-/** Tests whether a random search has found no violation, but has met a state that only lucky timeouts ended. */
+/**
+ * Tests whether a random search has found no violation, but has met a state that only favorable
+ * timeouts ended.
+ */
 const hasStuckRun = ({ property, cause, trace }: Result): boolean =>
   property === eventuallyRecovers.name && cause !== "suspicion" && trace?.claim.kind === "walk";
 
-/** Returns the way into such a state. Beside a counterexample, there is no note on it. */
+/**
+ * Returns the run that leads into such a state. It is ignored if there is a counterexample, because
+ * the output then does not mention it.
+ */
 export const findStuckRun = (row: Row): Trace | undefined =>
   findCounterexample(row) ? undefined : sortResults(row.results).find(hasStuckRun)?.trace;
 
 export function findCounterexample(row: Row): Trace | undefined {
-  const culprit = findPrimaryFailure(row);
-  return culprit && isViolation(culprit) ? culprit.trace : undefined;
+  const failure = findPrimaryFailure(row);
+  return failure && isViolation(failure) ? failure.trace : undefined;
 }
 
-/** Returns the execution behind an answer: the counterexample, or the way into a suspected state. */
+/**
+ * Returns the trace that explains a row's verdict: its counterexample, or the run behind a
+ * suspected violation.
+ */
 export function findShownTrace(row: Row): Trace | undefined {
-  const culprit = findPrimaryFailure(row);
-  return culprit && hasSuspectedRun(culprit) ? culprit.trace : findCounterexample(row);
+  const failure = findPrimaryFailure(row);
+  return failure && hasSuspectedRun(failure) ? failure.trace : findCounterexample(row);
 }
 
 export const serializeTrace = (trace: Trace, directory?: string): string =>
@@ -123,7 +136,7 @@ export async function saveDirectory(
   await folder.save(async (directory) => {
     texts = await renderPages(rows, { traces, pages }, directory, renderTrace);
     for (const [trace, name] of traces) texts.set(name, serializeTrace(trace, directory));
-    // The folder gets shared and moved, so its own report does not say where it was.
+    // The folder may be moved or shared, so the report inside it must not contain its path.
     const report = omit(buildReport(rows, locateFiles(directory)), ["traceDirectory"]);
     texts.set("report.json", serializeQuorateDocument(report, directory));
     return texts.set("junit.xml", formatJunitReport(rows, elapsedMs));
@@ -148,11 +161,11 @@ function nameFiles(rows: readonly Row[]): FileNames {
   const pages = new Map<Trace, string>();
   for (const [i, row] of rows.entries()) {
     const stem = `row-${i + 1}`;
-    const loss = findComparison(row)?.trace;
-    if (loss !== undefined) {
+    const worseRun = findComparison(row)?.trace;
+    if (worseRun !== undefined) {
       const name = rows.length === 1 ? "worse" : `${stem}-worse`;
-      if (loss !== main) traces.set(loss, `${name}.json`);
-      pages.set(loss, `${name}.html`);
+      if (worseRun !== main) traces.set(worseRun, `${name}.json`);
+      pages.set(worseRun, `${name}.html`);
     }
 
     const stuck = findStuckRun(row);
@@ -162,7 +175,7 @@ function nameFiles(rows: readonly Row[]): FileNames {
     const trace = findShownTrace(row);
     if (trace === undefined) continue;
     if (trace !== main) traces.set(trace, `${stem}.json`);
-    // A suspicion gets no page, so that index.html shows the results.
+    // A suspected violation gets no page, so that index.html shows the results.
     if (trace !== findCounterexample(row)) continue;
     const loops = row.results.flatMap(({ picture }) => picture?.loopTraces ?? []);
     for (const [j, loop] of loops.entries()) pages.set(loop, `${stem}-loop-${j + 1}.html`);
@@ -184,7 +197,8 @@ async function renderPages(
     const openingStep = rows.map(findComparison).find((each) => each?.trace === trace)?.comparison!
       .firstStep;
     const links = name === "index.html" ? [] : [{ text: "← Results", href: "index.html" }];
-    // Several cells of the results can link to one trace, and a reader expects the property of that cell.
+    // Several cells of the table can link to one trace, so its page names every property that it
+    // violates.
     const alsoViolated = name === "index.html" ? [] : listViolatedProperties(rows, trace);
     texts.set(name, await renderTrace(trace, { jsonPath, openingStep, links, alsoViolated }));
   }

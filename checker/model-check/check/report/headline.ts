@@ -1,4 +1,14 @@
-/** Words the first line of a screen or a page. A reader may stop there, so it names what was checked. */
+/**
+ * Writes the headline of a check, which is the first line of its output and of its HTML report. For
+ * example:
+ *
+ *     FAIL  mine violates NoPanic: mn-1 panics.
+ *     PASS  mine: no violation found. It declares no reads, so those were not tried.
+ *
+ * Many readers stop there, so the headline says what was checked, and carries the caveats without
+ * which a PASS would mislead. Most helpers here return one such sentence with a leading space, or
+ * "" if it does not apply.
+ */
 
 import { difference, union, uniq } from "es-toolkit";
 
@@ -37,29 +47,29 @@ import { coversOneScenario } from "./table.ts";
 
 /** Returns what follows PASS, FAIL or UNKNOWN, as in "mine violates NoPanic: mn-1 panics.". */
 export function formatHeadline(row: Row): string {
-  const { question } = row;
-  const { label, named, options } = question;
+  const { question: request } = row;
+  const { label, named, options } = request;
   const isOneScenario = coversOneScenario(row);
-  const subject = isOneScenario ? label : withChanges(label, question);
+  const subject = isOneScenario ? label : withChanges(label, request);
   const scenario = isOneScenario ? ` in ${nameScenario([row])}` : "";
 
-  const culprit = findPrimaryFailure(row);
-  const { name, rollout } = question.variant;
-  /** Puts other words in place of a rollout's name, and keeps the options that follow it. */
+  const failure = findPrimaryFailure(row);
+  const { name, rollout } = request.variant;
+  /** Replaces the name of a rolling upgrade in the subject, and keeps the options that follow it. */
   const rename = (words: string) => words + subject.slice(name.length);
-  if (culprit !== undefined) {
-    const blamed = rollout === undefined ? subject : rename(nameBlamed(rollout, culprit));
-    const problem = `${describeOutcome(culprit)}${scenario || locate(culprit)}: ${explain(culprit)}`;
-    const ofBase = describeBaseFailure(row, culprit);
-    const cure = describeCure(row, culprit);
-    return endSentence(`${blamed} ${problem}`) + ofBase + cure + warnOfInstantMessages([row]);
+  if (failure !== undefined) {
+    const blamed = rollout === undefined ? subject : rename(nameBlamed(rollout, failure));
+    const problem = `${describeOutcome(failure)}${scenario || locate(failure)}: ${explain(failure)}`;
+    const baseNote = describeBaseFailure(row, failure);
+    const fixNote = describeFixedLivelock(row, failure);
+    return endSentence(`${blamed} ${problem}`) + baseNote + fixNote + warnOfZeroDelay([row]);
   }
   if (isOnlyEstimated([row]) && findComparison(row) !== undefined)
     return `${subject} ${stateDifference(row)}. No property was checked.`;
   if (isOnlyEstimated([row]))
     return `Estimated time until ${subject} has a stable leader${scenario}. No property was checked.`;
 
-  const asked = [...named, ...listOwnProperties(question)];
+  const asked = [...named, ...listOwnProperties(request)];
   // A property that was only estimated, or was skipped, has not been searched for violations.
   const checked = asked.filter(
     (name) =>
@@ -72,33 +82,42 @@ export function formatHeadline(row: Row): string {
   const extent = options.quick ? `${scenario} in a quick check` : scenario;
   const skipped = rollout === undefined ? listSkipped([row]) : listSkippedInRollout(row);
   const caveats =
-    describeUntestedPart([row]) + describeUnsupported(row) + warnOfInstantMessages([row]) + skipped;
+    describeUntestedPart([row]) + describeUnsupported(row) + warnOfZeroDelay([row]) + skipped;
   if (rollout === undefined)
     return `${subject}: no violation${properties} found${extent}.${caveats}`;
-  const way = rename(`in the rolling upgrade from ${rollout.from.name} to ${rollout.to.name}`);
-  return `No violation${properties} found ${way}${extent}.${caveats}`;
+  const upgrade = rename(`in the rolling upgrade from ${rollout.from.name} to ${rollout.to.name}`);
+  return `No violation${properties} found ${upgrade}${extent}.${caveats}`;
 }
 
-/** The base may fail in its own way from the same state, so only repeated actions allow the stronger words. */
-export function describeBaseFailure({ baseFailure, question }: Row, culprit: Result): string {
+/**
+ * Says that the base fails too, if it does. From the same initial state it may fail in a different
+ * way, so the wording is stronger only if the same actions make it fail.
+ */
+export function describeBaseFailure(
+  { baseFailure, question: request }: Row,
+  failure: Result,
+): string {
   if (baseFailure === undefined) return "";
-  const { rollout } = question.variant;
+  const { rollout } = request.variant;
   const base = ` ${rollout ? `The base of ${rollout.to.name}` : "Its base"}, ${baseFailure.base},`;
   if (baseFailure.when === "sameActions") return `${base} fails too after the same actions.`;
-  return `${base} ${isLivelock(culprit) ? "livelocks" : "fails"} there too, though perhaps in another way.`;
+  return `${base} ${isLivelock(failure) ? "livelocks" : "fails"} there too, though perhaps in another way.`;
 }
 
-/** A change that fails elsewhere may still have done what it was meant to. An unsafe one is of no use. */
-function describeCure(row: Row, culprit: Result): string {
-  if (!curesLivelock(row) || isInTable(culprit.search) || isAboutSafety(culprit)) return "";
+/**
+ * Credits a variant that fails elsewhere with fixing the livelock of rejoin, which may have been
+ * its purpose. An unsafe variant gets no such credit.
+ */
+function describeFixedLivelock(row: Row, failure: Result): string {
+  if (!curesLivelock(row) || isInTable(failure.search) || isAboutSafety(failure)) return "";
   return ` In rejoin, ${row.question.variant.name} does fix the livelock of its base.`;
 }
 
-/** The line "Undecided" says which part. */
+/** Warns that some of a variant's code never ran. The line "Undecided" of the output says which. */
 function describeUntestedPart(rows: readonly Row[]): string {
   const names = rows
     .filter(({ results }) => results.some(isUntestedPart))
-    .map(({ question }) => question.variant.rollout?.to.name ?? question.variant.name);
+    .map(({ question: request }) => request.variant.rollout?.to.name ?? request.variant.name);
   if (names.length === 0) return "";
   return ` Only a part of ${rows.length === 1 ? "the change" : formatList(uniq(names))} was tested.`;
 }
@@ -109,16 +128,16 @@ const isUntestedPart = (result: Result): boolean =>
   result.reason !== unmeasuredObject;
 
 /** Says what a PASS has left out, as in " It declares no reads, so those were not tried.". */
-function describeUnsupported({ question }: Row): string {
-  const { rules, rollout } = question.variant;
+function describeUnsupported({ question: request }: Row): string {
+  const { rules, rollout } = request.variant;
   if (rollout === undefined) return describeDeclaration("It", listUnsupported(rules), "");
 
   // The new variant is also checked alone, with all the features that it has.
-  const ofNew = listUnsupported(rollout.to.rules);
-  const onlyOfOld = difference(listUnsupported(rules), ofNew);
+  const unsupportedByNew = listUnsupported(rollout.to.rules);
+  const unsupportedOnlyByOld = difference(listUnsupported(rules), unsupportedByNew);
   return (
-    describeDeclaration(rollout.to.name, ofNew, "") +
-    describeDeclaration(rollout.from.name, onlyOfOld, " during the upgrade")
+    describeDeclaration(rollout.to.name, unsupportedByNew, "") +
+    describeDeclaration(rollout.from.name, unsupportedOnlyByOld, " during the upgrade")
   );
 }
 
@@ -135,7 +154,10 @@ function describeDeclaration(
     : `${sentence}.`;
 }
 
-/** One row of several has no line for its comparison, so its answer gives the figures. */
+/**
+ * Says whether a variant is worse than its base. With several rows there is no separate line for
+ * that, so this includes the measurements.
+ */
 function stateDifference(row: Row): string {
   const { status, text } = describeComparison(findComparison(row)!);
   const { name } = row.question.variant.base!;
@@ -147,8 +169,8 @@ function stateDifference(row: Row): string {
 }
 
 /**
- * Returns the first line of a screen or a page. It has an answer unless it states a finding, as a comparison
- * of one scenario and an estimate do.
+ * Returns the headline of one or more rows. It has no verdict if it states a finding instead, as an
+ * estimate or a comparison of one scenario does.
  */
 export function stateHeadline(rows: readonly Row[]): { answer?: OverallVerdict; text: string } {
   const outageFinding = buildOutageReport(rows)?.headline;
@@ -158,10 +180,11 @@ export function stateHeadline(rows: readonly Row[]): { answer?: OverallVerdict; 
   if (rows.length > 1) {
     if (isOnlyEstimated(rows) && rows.every(findComparison))
       return { text: "Each change was compared with its base." };
-    if (!rows.every(coversOneScenario)) return { answer, text: countAnswers(rows) };
-    // Whether there is an answer depends on the options, and not on which searches the suite happens to have.
+    if (!rows.every(coversOneScenario)) return { answer, text: countVerdicts(rows) };
+    // Whether the headline has a verdict must depend on the options, and not on which searches the
+    // suite happens to have.
     const isFinding =
-      isOnlyEstimated(rows) || rows.every(({ question }) => isAboutOneScenario(question));
+      isOnlyEstimated(rows) || rows.every(({ question: request }) => isAboutOneScenario(request));
     return { ...(!isFinding && { answer }), text: stateComparison(rows) };
   }
   const text = formatHeadline(rows[0]!);
@@ -169,8 +192,8 @@ export function stateHeadline(rows: readonly Row[]): { answer?: OverallVerdict; 
 }
 
 /** Sums up several suites, as in "1 of 2 variants violates a property.". */
-function countAnswers(rows: readonly Row[]): string {
-  const areVariants = rows.every(({ question }) => question.label === question.variant.name);
+function countVerdicts(rows: readonly Row[]): string {
+  const areVariants = rows.every(({ question: request }) => request.label === request.variant.name);
   const all = `${rows.length} ${areVariants ? "variants" : "rows"}`;
   const answer = decideOverallVerdict(...rows);
   const count = rows.filter((row) => decideOverallVerdict(row) === answer).length;
@@ -184,7 +207,10 @@ function countAnswers(rows: readonly Row[]): string {
   }
 }
 
-/** Like {@link formatHeadline}, but for one suite of several. No counterexample follows, so it names a known bug. */
+/**
+ * Like {@link formatHeadline}, but for one of several rows that ran the suite. No counterexample is
+ * printed for it, so it names a known bug if one was found.
+ */
 export function formatRowHeadline(row: Row): string {
   const bug = findShownBug(row);
   if (bug === undefined) return formatHeadline(row);
@@ -195,9 +221,9 @@ export function formatRowHeadline(row: Row): string {
 export function stateComparison(rows: readonly Row[]): string {
   const scenario = nameScenario(rows);
   if (isOnlyEstimated(rows)) return `Estimated time until a leader is stable in ${scenario}.`;
-  const listed = uniq(rows.flatMap(({ question }) => listOwnProperties(question)));
+  const listed = uniq(rows.flatMap(({ question: request }) => listOwnProperties(request)));
   const only = listed.length > 0 ? ` The scenario asks only for ${formatList(listed)}.` : "";
-  return `In ${scenario}, ${compareRows(rows)}.${only}${describeUntestedPart(rows)}${warnOfInstantMessages(rows)}${listSkipped(rows)}`;
+  return `In ${scenario}, ${compareRows(rows)}.${only}${describeUntestedPart(rows)}${warnOfZeroDelay(rows)}${listSkipped(rows)}`;
 }
 
 /** A scenario may list its own properties, and then nothing is known about the others. */
@@ -206,7 +232,7 @@ const listOwnProperties = ({ named, options }: CheckRequest): readonly string[] 
 
 function compareRows(rows: readonly Row[]): string {
   const listLabels = (some: readonly Row[]) =>
-    formatList(some.map(({ question }) => question.label));
+    formatList(some.map(({ question: request }) => request.label));
 
   const stable = rows.filter(alwaysElectsLeader);
   const livelocked = rows.filter(failsByLivelock);
@@ -234,71 +260,77 @@ const alwaysElectsLeader = (row: Row): boolean =>
   );
 
 function failsByLivelock(row: Row): boolean {
-  const culprit = findPrimaryFailure(row);
-  return culprit !== undefined && isLivelock(culprit);
+  const failure = findPrimaryFailure(row);
+  return failure !== undefined && isLivelock(failure);
 }
 
 /** Explains a result that is not the subject of the first line, as in "mine leaves safety undecided: …". */
 export const stateProblem = (label: string, result: Result): string =>
   endSentence(`${label} ${describeOutcome(result)}: ${explain(result)}`);
 
-function describeOutcome(culprit: Result | undefined): string {
-  if (culprit === undefined) return "passes";
-  const { property, verdict, cause } = culprit;
-  if (culprit.lacksQuorum) return "can lose its quorum";
-  if (isLivelock(culprit)) return "can livelock";
+function describeOutcome(failure: Result | undefined): string {
+  if (failure === undefined) return "passes";
+  const { property, verdict, cause } = failure;
+  if (failure.lacksQuorum) return "can lose its quorum";
+  if (isLivelock(failure)) return "can livelock";
   if (verdict === "violated") return `violates ${property}`;
   if (cause === "suspicion") return `may violate ${property}`;
   if (property === codeCoverage) return "has a change that was not tested";
   if (verdict === "vacuous") return `never exercises ${property}`;
-  return `leaves ${isAboutSafety(culprit) ? "safety" : property} undecided`;
+  return `leaves ${isAboutSafety(failure) ? "safety" : property} undecided`;
 }
 
-const explain = (culprit: Result): string =>
-  isLivelock(culprit) && !culprit.lacksQuorum ? noStableLeader : culprit.reason!;
+const explain = (failure: Result): string =>
+  isLivelock(failure) && !failure.lacksQuorum ? noStableLeader : failure.reason!;
 
-/** Says where the suite has met a problem. For safety, it matters only whether that state can be reached. */
-function locate(culprit: Result): string {
-  const { search, start } = culprit;
+/**
+ * Says in which search the failure was found. For safety, the only relevant part is whether the
+ * initial state was generated, and so may be unreachable.
+ */
+function locate(failure: Result): string {
+  const { search, start } = failure;
   if (search.kind === "wholeCheck") return "";
-  if (isViolation(culprit) && isAboutSafety(culprit))
+  if (isViolation(failure) && isAboutSafety(failure))
     return search.kind === "randomStarts" ? " from a generated initial state" : "";
   return start === undefined ? ` ${search.where}` : ` with ${start}`;
 }
 
 function nameScenario(rows: readonly Row[]): string {
-  const names = uniq(rows.map(({ question }) => findScenario(question).name));
+  const names = uniq(rows.map(({ question: request }) => findScenario(request).name));
   const noun = names.length === 1 ? "scenario" : "scenarios";
   return withChanges(`the ${noun} ${formatList(names)}`, rows[0]!.question);
 }
 
-/** The suite gives a module another form of rejoin if it excludes the usual one. */
-const findScenario = (question: CheckRequest) =>
-  isAboutOneScenario(question)
-    ? resolveScenario(question.options.scenario ?? "rejoin")
-    : buildAskedSetup(question).scenario;
+/**
+ * Returns the scenario of the table. The suite gives a module another form of rejoin if it excludes
+ * the usual one.
+ */
+const findScenario = (request: CheckRequest) =>
+  isAboutOneScenario(request)
+    ? resolveScenario(request.options.scenario ?? "rejoin")
+    : buildAskedSetup(request).scenario;
 
 const withChanges = (text: string, { changes }: CheckRequest): string =>
   changes.length === 0 ? text : `${text} with ${changes.join(", ")}`;
 
 /**
- * Without this, a user's property such as "no vote is ever split" would seem to hold for Raft, and so would
- * a time limit that one split vote exceeds.
+ * Warns if a result depends on zero message delay. Otherwise, a user's property such as "no vote is
+ * ever split" would seem to hold for Raft, and so would a time limit that one split vote exceeds.
  */
-function warnOfInstantMessages(rows: readonly Row[]): string {
+function warnOfZeroDelay(rows: readonly Row[]): string {
   const results = rows
     .filter((row) => decideOverallVerdict(row) !== "fail")
     .flatMap((row) => row.results)
     .filter(({ property, bounds }) => bounds && property !== codeCoverage);
-  const ofUser = results.filter(({ property }) => !findProperty(property));
+  const userResults = results.filter(({ property }) => !findProperty(property));
   // The suite also tests a module's own invariants in searches that have delays.
-  if (areInstant(ofUser))
+  if (haveZeroDelay(userResults))
     return " Messages had zero delay, so elections never overlapped. To let them overlap, use --delay 1.";
   const limits = results.filter(({ property }) => findProgressProperty(property)?.getLimit);
-  return areInstant(limits) ? " The time limit assumes zero message delay." : "";
+  return haveZeroDelay(limits) ? " The time limit assumes zero message delay." : "";
 }
 
-const areInstant = (results: readonly Result[]): boolean =>
+const haveZeroDelay = (results: readonly Result[]): boolean =>
   results.length > 0 && results.every(({ bounds }) => bounds!.delay === "sync");
 
 function listSkipped(rows: readonly Row[]): string {
@@ -306,7 +338,10 @@ function listSkipped(rows: readonly Row[]): string {
   return names.length === 0 ? "" : ` Skipped: ${names.join(", ")}.`;
 }
 
-/** Only this sentence gives the reason. The lines below it say what they lack, and may still have a cost. */
+/**
+ * Names the skipped properties of a rolling upgrade that no search has covered. The lines below the
+ * headline do not repeat that `--skip` is the reason.
+ */
 function listSkippedInRollout(row: Row): string {
   const searched = row.results
     .filter(({ verdict }) => verdict === "holds" || verdict === "none found")
@@ -315,7 +350,7 @@ function listSkippedInRollout(row: Row): string {
   return names.length === 0 ? "" : ` --skip leaves out ${formatList(names)}.`;
 }
 
-/** Names what `--skip` has left out, including the properties that presuppose those that it names. */
+/** Names what `--skip` has left out, including the properties that depend on those that it names. */
 function nameSkipped(rows: readonly Row[]): string[] {
   const { skip = [] } = rows[0]!.question.options;
   const implied = rows

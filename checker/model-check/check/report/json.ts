@@ -56,7 +56,7 @@ export function buildReport(rows: readonly Row[], saved?: SavedFiles): CheckRepo
 }
 
 export function summarizeRow(row: Row, saved?: SavedFiles): RowSummary {
-  const culprit = findPrimaryFailure(row);
+  const failure = findPrimaryFailure(row);
   const properties = selectForEachProperty(row.results).map(
     (result) => [result.property, summarizeProperty(result, row, saved)] as const,
   );
@@ -66,15 +66,15 @@ export function summarizeRow(row: Row, saved?: SavedFiles): RowSummary {
     label: row.question.label,
     variant: row.question.variant.name,
     verdict: decideOverallVerdict(row),
-    ...(culprit && { culprit: culprit.property }),
+    ...(failure && { culprit: failure.property }),
     ...pickDefined(row, ["baseFailure"]),
     ...(unsupported.length > 0 && { unsupported }),
     ...(rollout && {
       rollout: {
         from: rollout.from.name,
         to: rollout.to.name,
-        failsAlone: culprit?.search.kind === "alone" && isViolation(culprit),
-        needsNoUpgrade: culprit?.needsNoUpgrade === true,
+        failsAlone: failure?.search.kind === "alone" && isViolation(failure),
+        needsNoUpgrade: failure?.needsNoUpgrade === true,
       },
     }),
     states: countStates(row.results.filter(({ basis }) => basis === "exhaustive")),
@@ -94,7 +94,7 @@ export const listSearchResults = (row: Row, saved?: SavedFiles): ReportedResult[
 
 // A property
 
-/** @param prevailing - The result that stands for the property. */
+/** Summarizes one property over all scopes. `prevailing` is the result that gives it its verdict. */
 function summarizeProperty(prevailing: Result, row: Row, saved?: SavedFiles): PropertySummary {
   const examined = row.results.filter(
     ({ property, cause }) =>
@@ -106,12 +106,13 @@ function summarizeProperty(prevailing: Result, row: Row, saved?: SavedFiles): Pr
     ...summarizeResult(result, saved),
   }));
 
-  // A worst case is valid only in its own scope, so that of one must not seem to cover the others.
+  // A worst case is valid only in its own scope. Copy it to the property only if no other scope has
+  // measured one.
   const measured = examined.filter(({ worstCase, recovery }) => worstCase ?? recovery);
-  const hasOwnFigures = measured.length === 1 && measured[0] === prevailing;
+  const isOnlyMeasurement = measured.length === 1 && measured[0] === prevailing;
   return {
     ...summarizeOutcome(prevailing, saved),
-    ...(hasOwnFigures && listFigures(prevailing)),
+    ...(isOnlyMeasurement && listMeasurements(prevailing)),
     scopes: sortBy(mergeParts(scopes), [
       ({ verdict }) => verdicts.indexOf(verdict),
       // A proof has the widest scope.
@@ -127,13 +128,19 @@ function nameScope({ kind, id, scenario }: SearchName): Pick<ScopeSummary, "kind
   return { kind: toReportedKind(kind), ...(scenario !== undefined && { scenario }) };
 }
 
-/** `--set` lengthens the name of the scenario that is searched, but a script looks for the one that it gave. */
+/**
+ * Returns the scenario's name as the user gave it. `--set` appends to the name internally, but a
+ * script looks for the original.
+ */
 function nameAskedScenario({ search }: Result, { question: { options } }: Row) {
   if (options.set === undefined || !isInTable(search)) return {};
   return { scenario: resolveScenario(options.scenario ?? "rejoin").name };
 }
 
-/** A sample is split into tasks only so that threads can share it. Its parts are one scope. */
+/**
+ * Merges the parts of a random search into one scope. It was split into tasks only so that threads
+ * could share it.
+ */
 function mergeParts(scopes: readonly ScopeSummary[]): ScopeSummary[] {
   const groups = Map.groupBy(scopes, (scope) =>
     scope.basis === "sample" || scope.basis === undefined
@@ -158,7 +165,7 @@ export function summarizeResult(
   const unit = nameUnit(result) === "states" ? "states" : "steps";
   return {
     ...summarizeOutcome(result, saved),
-    ...listFigures(result),
+    ...listMeasurements(result),
     ...pickDefined(result, ["basis"]),
     ...(states !== undefined && { [unit]: states }),
     bounds: selectMainBounds(bounds),
@@ -179,22 +186,24 @@ function summarizeOutcome(result: Result, saved: SavedFiles | undefined) {
 
 const worstCaseFields = { exact: "worst", atMost: "upperBound", atLeast: "lowerBound" } as const;
 
-function listFigures(result: Result): Figures {
+function listMeasurements(result: Result): Figures {
   const { worstCase, recovery } = result;
   if (recovery !== undefined) return { recovery: pick(recovery, recoveryFields) };
   if (worstCase?.value === "unbounded") return { worst: worstCase.value };
-  // A finite count beside a livelock is no worst case.
+  // A finite count is not a worst case if the cluster can livelock.
   if (worstCase === undefined || isLivelock(result)) return {};
 
   const { value, bound, withoutCollisions } = worstCase;
   if (!withoutCollisions) return { [worstCaseFields[bound]]: value };
-  // Collisions can add to the count, so a script must find it under neither `worst` nor `upperBound`.
+  // Concurrent elections could raise the count, so a script must not find it under `worst` or
+  // `upperBound`.
   return bound === "atMost" ? {} : { lowerBound: value, withoutCollisions };
 }
 
 function selectMainBounds(bounds: Bounds): ScopeBounds {
   const { members, timeout, delay, order, skew, recurring } = bounds;
-  // A scenario always has budgets. Its text omits them if "no new faults or requests" would be false.
+  // A scenario always reports `budgets`, even if its bounds omit an empty list (see
+  // `listScenarioBounds`).
   const events = bounds.events ?? (bounds.scenario === undefined ? undefined : []);
   const main: Writable<ScopeBounds> = {};
   if (members !== undefined) main.members = uniq(members).sort((a, b) => a - b);

@@ -1,6 +1,6 @@
 /**
- * Words the results of a check for JUnit XML, with one test case for each property of each row. Its output
- * has a line for each scope of the JSON report:
+ * Formats the results of a check as JUnit XML, with one test case for each property of each row.
+ * The output of a case has a line for each scope of the JSON report:
  *
  *     anyState: holds (proof): 3 members; a delay of up to 1 tick; …
  *     scenario rejoin: holds (exhaustive): 3 members; zero message delay; …
@@ -27,7 +27,7 @@ export function formatJunitReport(rows: readonly Row[], elapsedMs = 0): string {
     const { label, named } = row.question;
     const { properties } = summarizeRow(row);
     const results = selectForEachProperty(row.results).map((result) => ({
-      ...wordResult(result, row),
+      ...describeResult(result, row),
       output: properties[result.property]!.scopes.map(describeScope).join("\n"),
     }));
     return { label, named, results, success: "holds" } as const;
@@ -35,14 +35,15 @@ export function formatJunitReport(rows: readonly Row[], elapsedMs = 0): string {
   return formatResultsAsJunit(groups, elapsedMs / 1000);
 }
 
-function wordResult(result: Result, row: Row): WordedResult {
+function describeResult(result: Result, row: Row): WordedResult {
   const finding = compact([`${describeCell(result)} ${result.search.where}`, result.reason]).join(
     ": ",
   );
-  const isCulprit = result === findPrimaryFailure(row);
-  const ofBase = isCulprit ? describeBaseFailure(row, result) : "";
-  const message = ofBase === "" ? finding : endSentence(finding) + ofBase;
-  const events = isCulprit && isViolation(result) ? formatCounterexampleTable(result.trace) : [];
+  const isPrimaryFailure = result === findPrimaryFailure(row);
+  const baseNote = isPrimaryFailure ? describeBaseFailure(row, result) : "";
+  const message = baseNote === "" ? finding : endSentence(finding) + baseNote;
+  const events =
+    isPrimaryFailure && isViolation(result) ? formatCounterexampleTable(result.trace) : [];
   const headline = `${row.question.label}, ${result.property}: ${finding}`;
   return { ...result, message, details: compact([headline, events.join("\n")]).join("\n\n") };
 }

@@ -1,4 +1,10 @@
-/** Names the known bug of a release, such as the stale read of etcd 3.5.21, and the release that fixes it. */
+/**
+ * Connects a failure to a reported bug of etcd. A user who checks etcd 3.5.21 and gets a stale read
+ * should learn that this is the known bug etcd#20418, and which release fixes it.
+ *
+ * ../known-bugs.ts lists the bugs that a default check finds. This file writes the sentences about
+ * them.
+ */
 
 import { compact } from "es-toolkit";
 
@@ -23,11 +29,14 @@ import { coversOneScenario } from "./table.ts";
 
 const disruption = "Without PreVote, a returning member disrupts elections (etcd#9464).";
 
-/** No plain check finds this one, so a rollout that brings it back must name it. */
+/** No default check finds this bug, so a rolling upgrade that reintroduces it must name it. */
 export const removedLeaderBug =
   "can serve a stale read at a leader that has removed itself (etcd#22652, fixed only in 3.5, from 3.5.36 on)";
 
-/** Returns a sentence for each reported bug that the rules of a release model. A change may have fixed any. */
+/**
+ * Returns a sentence for each reported bug that a release has. A modified variant gets none,
+ * because it may have fixed any.
+ */
 export function listKnownBugs(variant: RaftVariant): string[] {
   const { base, release, rules } = variant;
   if (base !== undefined || release === undefined) return [];
@@ -48,25 +57,26 @@ export function listKnownBugs(variant: RaftVariant): string[] {
 
 /** Returns a sentence if a row's counterexample may show a known bug, or if a comparison would hide one. */
 export function describeKnownBug(row: Row): string | null {
-  const { question } = row;
-  const { name, base, rules } = question.variant;
-  const bugs = listFoundBugs(question.variant);
+  const { question: request } = row;
+  const { name, base, rules } = request.variant;
+  const bugs = listFoundBugs(request.variant);
   const listAll = (some: readonly BugFix[]) =>
     some.length === 0 ? null : `${name} ${formatList(some.map(describeBug))}.`;
-  if (coversOneScenario(row) && question.isCompared) return listAll(bugs);
+  if (coversOneScenario(row) && request.isCompared) return listAll(bugs);
 
   const shown = findShownBug(row);
   if (shown !== undefined)
     return `This is the known bug ${shown.report}, which was fixed in ${shown.fixedIn}.`;
 
-  // No single rule is to blame for a livelock or a lost write, so the bugs are only named beside it.
-  const culprit = findPrimaryFailure(row);
-  if (coversOneScenario(row) || culprit === undefined) return null;
-  const isLarge = base === undefined && question.options.members !== undefined;
-  if (isLarge && !rules.preVote && !(isViolation(culprit) && isAboutSafety(culprit)))
+  // We cannot attribute a livelock or a lost write to a single rule, so only list the bugs that may
+  // be related.
+  const failure = findPrimaryFailure(row);
+  if (coversOneScenario(row) || failure === undefined) return null;
+  const isLarge = base === undefined && request.options.members !== undefined;
+  if (isLarge && !rules.preVote && !(isViolation(failure) && isAboutSafety(failure)))
     return `${disruption} PreVote fixes that.`;
-  if (!isViolation(culprit) || culprit.property === "LinearizableReads") return null;
-  if (isAboutSafety(culprit)) return listAll(bugs.filter(isAboutSafety));
+  if (!isViolation(failure) || failure.property === "LinearizableReads") return null;
+  if (isAboutSafety(failure)) return listAll(bugs.filter(isAboutSafety));
   return listAll(bugs.filter(({ property }) => property === eventuallyStableLeader.name));
 }
 
@@ -75,9 +85,9 @@ export function findShownBug(row: Row): BugFix | undefined {
   const { base, release } = row.question.variant;
   if (base !== undefined || release?.patch === undefined) return undefined;
   const fix = findNextBugFix(release.minor, release.patch);
-  const culprit = findPrimaryFailure(row);
-  if (fix === null || culprit === undefined || !isViolation(culprit)) return undefined;
-  return isFixedBy(fix, culprit.trace, row) ? fix : undefined;
+  const failure = findPrimaryFailure(row);
+  if (fix === null || failure === undefined || !isViolation(failure)) return undefined;
+  return isFixedBy(fix, failure.trace, row) ? fix : undefined;
 }
 
 /** Tests whether the same actions are harmless once the variant has the rules that the fix has changed. */

@@ -1,4 +1,8 @@
-/** Renders the results of a check as a page: its table, the recovery times, the states, and all bounds. */
+/**
+ * Renders the results of a check as an HTML report. It has the same headline, table and notes as
+ * the terminal output. It adds a plot of recovery times, a picture of the state space, and the
+ * bounds of every search. A cell with a counterexample links to the page of its trace.
+ */
 
 import { compact, partition } from "es-toolkit";
 
@@ -91,7 +95,7 @@ export async function renderResultPage(rows: readonly Row[], pages: Pages): Prom
 function linkLoops({ results }: Row, pages: Pages): StateSpace | undefined {
   const { picture, verdict } = results.find((result) => result.picture) ?? {};
   if (picture === undefined) return undefined;
-  // A picture must not claim more than the table does.
+  // Drop a picture that disagrees with the verdict, so that it never claims more than the table.
   if (verdict !== (picture.loopTraces.length === 0 ? "holds" : "violated")) return undefined;
   const loops = picture.stateSpace.loops.map((loop, i) => ({
     ...loop,
@@ -106,10 +110,10 @@ const cellClasses: Partial<Record<Verdict, string>> = {
   unknown: "unknown",
 };
 
-/** Says how to read the figures of a column. */
+/** Explains the numbers in a column, by the column's title. */
 const legends: Readonly<Record<string, string>> = { RecoveryTime: "mean / 99%" };
 
-/** A phone has no room for the table's head, so there each cell shows this. */
+/** Returns the label that a cell shows on a phone, where the table's head is hidden. */
 const labelCell = (title: string): string =>
   title in legends ? `${title} (${legends[title]})` : title;
 
@@ -154,7 +158,7 @@ function Table({ rows, pages }: { readonly rows: readonly Row[]; readonly pages:
   );
 }
 
-/** Gives each row that has run the suite its answer, and a line for each kind of search. */
+/** Renders the verdict of each row that has run the suite, with a line for each kind of search. */
 function Suites({ rows, pages }: { readonly rows: readonly Row[]; readonly pages: Pages }) {
   if (rows.every(coversOneScenario)) return null;
   const hasVerdicts = stateHeadline(rows).answer !== undefined;
@@ -195,7 +199,10 @@ function SearchLines({ row }: { readonly row: Row }) {
   );
 }
 
-/** Has a row for each case in which a change differs from its base. The largest loss comes first. */
+/**
+ * Renders a table of the cases in which a variant differs from its base. The largest regression
+ * comes first.
+ */
 function Differences({ row, pages }: { readonly row: Row; readonly pages: Pages }) {
   const { comparison, trace, bounds } = findComparison(row) ?? {};
   if (comparison === undefined || comparison.differences.length === 0) return null;

@@ -1,4 +1,12 @@
-/** Words what stands below the results on a screen or a page: their main bounds, notes, and details. */
+/**
+ * Writes the text below the results of a check, for the terminal and for the HTML report. It has
+ * three parts:
+ *
+ * - `describeScenarioBounds` says what the table covers, as in "Every interleaving of rejoin: 3
+ *   members, …".
+ * - `listNotes` gives the caveats and findings that fit neither the headline nor the table.
+ * - `listDetails` lists every search with all of its bounds, for `--verbose`.
+ */
 
 import { compact, isEqual, isNumber, maxBy, omit, partition, pickBy, sum, uniq } from "es-toolkit";
 
@@ -49,23 +57,26 @@ export function describeScenarioBounds(rows: readonly Row[]): string[] {
   const results = rows
     .flatMap(listScenarioResults)
     .filter(({ bounds, verdict }) => bounds && verdict !== "not checked")
-    // A violation with zero message delay is one with a delay too, and narrows nothing that holds.
+    // Ignore the extra search with zero delay. A violation there is also one with a delay, and it
+    // limits nothing that holds.
     .filter(({ search }) => !search.id.endsWith(instantSuffix));
   const searched = results.filter(({ method }) => method !== "simulation");
   if (results.length === 0) return [];
 
-  // Whoever asks about one scenario or property may quote the figures, so they get all of their conditions.
+  // A user who asks about one scenario or property may quote the numbers, so give all of their
+  // conditions.
   const isAsked = rows.every(coversOneScenario);
-  // The first line has the timers that the user has given.
-  const namesTimeout = isAsked && !setsTimers(rows[0]!.question) && results.some(restsOnTimeout);
+  // If the user has set the timers, the headline already states them.
+  const namesTimeout =
+    isAsked && !setsTimers(rows[0]!.question) && results.some(dependsOnTimeoutLength);
   if (searched.length === 0)
     return compact([
       `Simulated with ${formatSharedBounds(results, namesTimeout)}.`,
-      describeUnseen(rows),
+      describeUnobservedOutage(rows),
     ]);
 
   const ids = uniq(searched.map(({ search }) => search.id));
-  // That name has a suffix if its members were rearranged for a module.
+  // Match by prefix, because the name has a suffix if the members were rearranged for a module.
   const names = ids.length === 1 ? ids : ids.filter((id) => !id.startsWith(shortRejoinName));
   const lag = names.length < ids.length ? describeShortLag(searched) : "";
   const scenario = names.length === 1 ? names[0]! : "each row's scenario";
@@ -77,11 +88,14 @@ export function describeScenarioBounds(rows: readonly Row[]): string[] {
   return compact([
     ...withMessageTimes(text, results, isAsked),
     describeHorizon(rows),
-    describeUnseen(rows),
+    describeUnobservedOutage(rows),
   ]);
 }
 
-/** Says which columns of rejoin were searched with a short lag. A check may fall back on that for any. */
+/**
+ * Says which properties were searched in a smaller form of rejoin, in which the follower is only 2
+ * entries behind.
+ */
 function describeShortLag(results: readonly Result[]): string {
   const shortened = results.filter(({ search }) => search.id.startsWith(shortRejoinName));
   const [writes, repeated] = partition(
@@ -100,7 +114,7 @@ function describeShortLag(results: readonly Result[]): string {
 }
 
 /** Tests whether a result is about a time or a stall, in a cluster whose members all have the same settings. */
-function restsOnTimeout(result: Result): boolean {
+function dependsOnTimeoutLength(result: Result): boolean {
   const { overrides = [], pauseTicks, latencyMs } = result.bounds!;
   const isTimed = isWorstTime(result) || latencyMs !== undefined || pauseTicks !== undefined;
   return isTimed && overrides.length === 0;
@@ -131,7 +145,7 @@ function describeHorizon(rows: readonly Row[]): string | null {
 }
 
 /** Explains the cell "no run took 13 s". Its bound can exceed the estimate of a worse row, so it is no cell. */
-function describeUnseen(rows: readonly Row[]): string | null {
+function describeUnobservedOutage(rows: readonly Row[]): string | null {
   const chances = rows
     .flatMap(listScenarioResults)
     .flatMap(
@@ -178,7 +192,8 @@ function describeExtent(results: readonly Result[], scenario: string): string {
 /** Says what rejoin is, unless the user has changed it. */
 export function introduceDefaultScenario(rows: readonly Row[]): string | null {
   const isDefault = rows.every(
-    ({ question }) => !question.options.set && buildAskedSetup(question).scenario.name === "rejoin",
+    ({ question: request }) =>
+      !request.options.set && buildAskedSetup(request).scenario.name === "rejoin",
   );
   return isDefault
     ? `In rejoin, ${formatBounds({ scenario: resolveScenario("rejoin").description })}.`
@@ -199,12 +214,15 @@ function formatSharedBounds(results: readonly Result[], namesTimeout: boolean): 
   const shared = pickBy(all[0]!, (value, name) => all.every((each) => isEqual(each[name], value)));
   // A delay is given with its time, unless the ticks of the rows differ.
   const [tickMs, ...others] = uniq(results.map(({ bounds }) => bounds!.timeout?.tickMs));
-  // The first line has the length of a stall.
+  // The headline already states the length of a stall.
   const shown = omit(shared, namesTimeout ? ["pauseTicks"] : ["pauseTicks", "timeout"]);
   return formatBounds(shown, ", ", others.length === 0 ? tickMs : undefined);
 }
 
-/** Explains the star in "holds*" by naming what was assumed. Returns null if no result has one. */
+/**
+ * Returns the footnote for the "*" in "holds*", which names what was assumed. Returns null if no
+ * result has assumptions.
+ */
 export function explainAssumptionMarker(results: readonly Result[]): string | null {
   const assumptions = uniq(results.flatMap(({ assumes = [] }) => assumes));
   if (assumptions.length === 0) return null;
@@ -217,13 +235,15 @@ export function explainAssumptionMarker(results: readonly Result[]): string | nu
 /** Returns the sentences about one row that neither the first line nor the table has. */
 export function listNotes(row: Row): string[] {
   const { label, isCompared } = row.question;
-  const culprit = findPrimaryFailure(row);
+  const failure = findPrimaryFailure(row);
   const problems = listUnexplained(row).map((result) => stateProblem(label, result));
 
-  // A note such as "a member can panic" matters wherever it was made. A violation matters more.
-  const noted = culprit && isViolation(culprit) ? [culprit] : row.results.filter(standsAlone);
+  // Notes such as "a member can panic" are shown from every search. But beside a violation, show
+  // only its own notes.
+  const noted =
+    failure && isViolation(failure) ? [failure] : row.results.filter(hasSelfContainedNotes);
   const clauses = [
-    ...noted.flatMap((result) => listNotesOn(result, culprit)),
+    ...noted.flatMap((result) => listNotesOn(result, failure)),
     ...describeChangedRecords(row.question),
     ...listScenarioGaps(row),
     ...listRejectedEstimates(row),
@@ -232,33 +252,39 @@ export function listNotes(row: Row): string[] {
     ...listRolloutNotes(row),
   ];
   const notes = clauses.map((clause) => endSentence(`${isCompared ? label : "Note"}: ${clause}`));
-  // The line of a suite among several has already named the bug that its counterexample shows.
+  // In a comparison of suites, the row's own line has already named the bug.
   const isNamed = isCompared && !coversOneScenario(row) && findShownBug(row) !== undefined;
   return uniq(compact([...problems, !isNamed && describeKnownBug(row), ...notes]));
 }
 
-/** Above the table of a suspected run, a note on another run would seem to be about that table. */
-function listNotesOn(result: Result, culprit: Result | undefined): readonly string[] {
+/**
+ * Returns a result's notes. If a suspected run is printed below them, a note about a different run
+ * says so, or it would seem to describe that one.
+ */
+function listNotesOn(result: Result, failure: Result | undefined): readonly string[] {
   const { notes = [], trace } = result;
-  const isOtherRun = trace?.claim.kind === "walk" && trace !== culprit?.trace;
-  if (!isOtherRun || culprit === undefined || !hasSuspectedRun(culprit)) return notes;
+  const isOtherRun = trace?.claim.kind === "walk" && trace !== failure?.trace;
+  if (!isOtherRun || failure === undefined || !hasSuspectedRun(failure)) return notes;
   return notes.map((note) => `apart from the suspected run, ${note}`);
 }
 
-/** The note of this proof holds only in its own scenario, which the screen does not show for an everyday fault. */
-const standsAlone = ({ method, search }: Result): boolean =>
+/**
+ * Tests whether a result's notes make sense out of context. Those of the absent-member proof hold
+ * only in its scenario, which the output shows only for the table.
+ */
+const hasSelfContainedNotes = ({ method, search }: Result): boolean =>
   method !== "absent-member" || isInTable(search);
 
 /** Lists the problems whose reason the first line does not give. */
 function listUnexplained(row: Row): Result[] {
-  const [culprit, ...others] = listPrimaryFailures(row);
-  if (culprit === undefined) return [];
+  const [failure, ...others] = listPrimaryFailures(row);
+  if (failure === undefined) return [];
   const undecided = others.filter(
-    (each) => isInTable(each.search) && !isViolation(each) && each.reason !== culprit.reason,
+    (each) => isInTable(each.search) && !isViolation(each) && each.reason !== failure.reason,
   );
   const isInComparison = row.question.isCompared && coversOneScenario(row);
-  const isExplained = isLivelock(culprit) && !culprit.lacksQuorum;
-  return isInComparison && !isExplained ? [culprit, ...undecided] : undecided;
+  const isExplained = isLivelock(failure) && !failure.lacksQuorum;
+  return isInComparison && !isExplained ? [failure, ...undecided] : undecided;
 }
 
 /** Says what the table of a scenario leaves out. */
@@ -276,8 +302,9 @@ function listScenarioGaps(row: Row): string[] {
 }
 
 /**
- * A simulation may have measured a time that would mislead, as when a member never gets a leader. Beside a
- * counterexample, a note on those other runs would seem to contradict it.
+ * Explains the simulated times that were withheld because they would mislead, as when a member
+ * never gets a leader. Beside a counterexample, such a note would seem to contradict it, so there
+ * is none.
  */
 function listRejectedEstimates(row: Row): string[] {
   if (row.results.some(isViolation)) return [];
@@ -286,7 +313,10 @@ function listRejectedEstimates(row: Row): string[] {
     .map(({ reason }) => reason!);
 }
 
-/** A screen with a counterexample has no line for the other scenarios, which would say this. */
+/**
+ * Names the scenarios that were skipped. The line "Other scenarios" normally does, but a
+ * counterexample replaces that line.
+ */
 function listOmittedScenarios({ results }: Row): string[] {
   if (!results.some(isViolation)) return [];
   return results
@@ -295,7 +325,10 @@ function listOmittedScenarios({ results }: Row): string[] {
     .map(({ search, reason }) => `the scenario ${search.id} was left out, because ${reason}`);
 }
 
-/** One file may be both a module and a file of properties, but only `--property` asks for the latter. */
+/**
+ * Warns of properties that a module's file exports but that were not checked. Only `--property`
+ * asks for those.
+ */
 function listOmittedProperties({ question: { variant, named } }: Row): string[] {
   return (named.length > 0 ? [] : listUncheckedExports(variant)).map(
     (name) =>
@@ -316,18 +349,18 @@ export function countStates(results: readonly Result[]): number {
 
 /** Lists every search of a row, with all of its bounds and results. */
 export function listDetails({
-  question,
+  question: request,
   results,
   besideBase,
 }: Row): { title: string; items: string[] }[] {
   const shown = [...results, ...besideBase].filter(({ cause }) => cause !== "ended");
   const searches = Map.groupBy(shown, ({ search, bounds }) => JSON.stringify([search.id, bounds]));
-  return [...searches.values()].map((ofSearch) => {
-    const { search, bounds, comparison } = ofSearch[0]!;
-    // The base of a rollout is its new variant.
+  return [...searches.values()].map((searchResults) => {
+    const { search, bounds, comparison } = searchResults[0]!;
+    // The `base` of a rolling upgrade is its new variant.
     const isOfBase = search.aside === "base" || search.kind === "alone";
-    const subject = isOfBase ? question.variant.base!.name : question.label;
-    const outcomes = [...Map.groupBy(ofSearch, describeOutcome)].map(
+    const subject = isOfBase ? request.variant.base!.name : request.label;
+    const outcomes = [...Map.groupBy(searchResults, describeOutcome)].map(
       ([outcome, alike]) => `${alike.map(({ property }) => property).join(", ")}: ${outcome}`,
     );
     const items = [
@@ -367,10 +400,13 @@ export function nameUnit({
   return (basis ?? "sample") === "sample" && search.kind === "randomFaults" ? "steps" : "states";
 }
 
-/** Warns that a comparison has only searched one scenario of a change. Returns null if no row is one. */
+/**
+ * Recommends the default check if a comparison has searched only one scenario of a modified
+ * variant. Returns null otherwise.
+ */
 export function recommendDefaultCheck(rows: readonly Row[]): string | null {
   const changes = rows
-    .map(({ question }) => question.variant)
+    .map(({ question: request }) => request.variant)
     .filter(({ base }) => base !== undefined)
     // A mutant has no file, and is known to be wrong.
     .filter(({ rules }) => rules.module === undefined || hasUserModule(rules));

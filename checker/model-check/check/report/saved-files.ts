@@ -1,4 +1,6 @@
-/** Says where a check has saved its files (see files.ts), so that its screen and its report can name them. */
+/**
+ * The files that a check has saved (see files.ts), so that its output and its report can name them.
+ */
 
 import type { Trace } from "#traces/format/documents.ts";
 

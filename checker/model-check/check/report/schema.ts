@@ -1,6 +1,8 @@
 /**
- * Defines the JSON Schema of the report of `check`, and derives its types. checker/docs/reports.md explains
- * the fields to users. All but `results` are promised, so add to them, but do not rename them.
+ * Defines the JSON Schema of the report of `check`, and derives its types. checker/docs/reports.md
+ * explains the fields to users.
+ *
+ * Scripts rely on every field but `results`, so you may add fields, but not rename or remove them.
  */
 
 import Type from "typebox";
@@ -20,7 +22,7 @@ import {
   type InferReadonly,
 } from "#traces/format/shared-types.ts";
 
-/** Reports promise the name "stories" for the comparison with the base. */
+/** Reports call the comparison with the base "stories", and scripts rely on that name. */
 export const toReportedKind = (kind: SearchKind) => (kind === "baseComparison" ? "stories" : kind);
 
 const optional = Type.Optional;
@@ -33,7 +35,7 @@ const boundsSchema = partialObject({
   members: Type.Array(countSchema),
   heartbeatIntervalMs: amount,
   electionTimeoutMs: amount,
-  /** "sync" means instant messages, and "async" any delay. */
+  /** "sync" means zero message delay, and "async" any delay. */
   delayTicks: Type.Union([countSchema, stringEnum("sync", "async")]),
   /** Whether each link keeps its messages in order, or may reorder them. */
   order: stringEnum("fifo", "any"),
@@ -53,7 +55,7 @@ const boundsSchema = partialObject({
 });
 export type ScopeBounds = InferReadonly<typeof boundsSchema>;
 
-/** The fields of an estimate that a summary has. The others serve to draw it. */
+/** The fields of an estimate that appear in the summary. The others are needed only for plots. */
 export const recoveryFields = [
   "meanMs",
   "medianMs",
@@ -66,8 +68,8 @@ export const recoveryFields = [
   "timeline",
 ] as const;
 
-/** What a property that counts or measures something has found. */
-const figuresSchema = partialObject({
+/** The measurements of a property that counts or times something. */
+const measurementsSchema = partialObject({
   /** The exact worst case of a property such as `ElectionRounds`. */
   worst: Type.Union([countSchema, Type.Literal("unbounded")]),
   /** If that is unknown: the largest value that was found, or a bound that was proved. */
@@ -78,16 +80,16 @@ const figuresSchema = partialObject({
   /** The result of `RecoveryTime`. */
   recovery: Type.Pick(recoveryTimeEstimateSchema, [...recoveryFields]),
 });
-export type Figures = InferReadonly<typeof figuresSchema>;
+export type Figures = InferReadonly<typeof measurementsSchema>;
 
 const outcomeFields = {
   /** "none found" means that no search found a violation, but that none has ruled it out. */
   verdict: stringEnum(...verdicts),
-  /** Describes the violation, or says why there is no answer. */
+  /** Describes the violation, or says why the property was not decided. */
   reason: optional(text),
   /** The name of the counterexample's file in the check's directory, if it was saved. */
   counterexample: optional(nameSchema),
-  ...figuresSchema.properties,
+  ...measurementsSchema.properties,
 };
 
 const scopeSummarySchema = strictObject({
@@ -116,13 +118,13 @@ const propertySummarySchema = strictObject({
 });
 export type PropertySummary = InferReadonly<typeof propertySummarySchema>;
 
-const answerSchema = stringEnum("pass", "fail", "unknown");
+const overallVerdictSchema = stringEnum("pass", "fail", "unknown");
 
 const rowSummarySchema = strictObject({
   /** The variant's name and, in a comparison, the options that differ, as in "etcd-3.4 / members=5". */
   label: text,
   variant: text,
-  verdict: answerSchema,
+  verdict: overallVerdictSchema,
   /** The property that best explains why the verdict is not "pass". */
   culprit: optional(nameSchema),
   /**
@@ -135,8 +137,9 @@ const rowSummarySchema = strictObject({
   /** Experimental. What was not tried because a module declares that it lacks it. */
   unsupported: optional(Type.Array(stringEnum(...optionalFeatures))),
   /**
-   * Experimental, with `--from`. `failsAlone` says whether the culprit is a violation in the default check of the
-   * new variant, and `needsNoUpgrade` whether all members stay old in the culprit's execution.
+   * Experimental, with `--from`. `failsAlone` says whether the primary failure (`culprit`) is a
+   * violation in the default check of the new variant. `needsNoUpgrade` says whether all members
+   * keep the old version in its execution.
    */
   rollout: optional(
     strictObject({
@@ -167,8 +170,8 @@ export const checkReportSchema = createDocumentSchema(
   "quorate-report",
   "The results of quorate check.",
   {
-    /** The answer of the whole check, for which the exit code is 0, 1 or 3. */
-    verdict: answerSchema,
+    /** The verdict of the whole check, for which the exit code is 0, 1 or 3. */
+    verdict: overallVerdictSchema,
     /** One entry for each variant, or for each row of a comparison. */
     summary: Type.Array(rowSummarySchema),
     /** The check's directory. The report.json that lies in it leaves this out. */

@@ -1,10 +1,10 @@
 /**
- * Words one line for each kind of search in the suite, apart from the scenario, which has a table:
+ * Summarizes each kind of search in the suite in one line. (The main scenario has a table instead.)
  *
  *     Small scenarios  hold*       in every interleaving, with 2 to 4 members
  *     Random searches  none found  in 1.4 million steps, apart from …
  *
- * A line gives only the main limit. The details of a report have all others.
+ * A line gives only its most important bound. `--verbose` and the HTML report list all others.
  */
 
 import { compact, partition, pick, sumBy, uniq } from "es-toolkit";
@@ -30,7 +30,7 @@ import { describeCell, selectWeakest } from "./table.ts";
 export interface SearchLine {
   readonly title: string;
   readonly verdict: Verdict;
-  /** It is empty if the text consists of whole sentences. */
+  /** A short verdict such as "none found". It is empty if `text` consists of whole sentences. */
   readonly status: string;
   readonly text: string;
   /** The results that the line sums up. */
@@ -40,7 +40,7 @@ export interface SearchLine {
 type Wording = Pick<SearchLine, "status" | "text">;
 
 /** The lines in their order: the title of each, and what it says if nothing there prevents a PASS. */
-const lines: Record<
+const lineDefinitions: Record<
   Exclude<SearchKind, "simulation" | "trace" | "oneUpgrade" | "alone">,
   readonly [string, (results: readonly Result[], row: Row) => Wording]
 > = {
@@ -48,9 +48,9 @@ const lines: Record<
   everydayFault: ["Small scenarios", describeScenarios],
   randomFaults: [
     "Random searches",
-    (results) => describeSample(results, "steps that avoid some known bugs"),
+    (results) => describeRandomSearch(results, "steps that avoid some known bugs"),
   ],
-  randomStarts: ["Initial states", (results) => describeSample(results, "states")],
+  randomStarts: ["Initial states", (results) => describeRandomSearch(results, "states")],
   anyNetwork: ["Safety proof", (results) => describeProof(results, "on any network")],
   anyState: [
     "Liveness proof",
@@ -74,23 +74,27 @@ export function listSearchLines(row: Row): SearchLine[] {
       !isOmittedProof(result),
   );
   const hasRandomFaults = shown.some(({ search }) => search.kind === "randomFaults");
-  return Object.entries(lines).flatMap(([kind, [title, describe]]) => {
-    const ofKind = shown.filter(({ search }) => search.kind === kind);
-    if (ofKind.length === 0) return [];
+  return Object.entries(lineDefinitions).flatMap(([kind, [title, describe]]) => {
+    const kindResults = shown.filter(({ search }) => search.kind === kind);
+    if (kindResults.length === 0) return [];
 
-    const weakest = selectWeakest(ofKind);
+    const weakest = selectWeakest(kindResults);
     const hasProblem =
-      ["violated", "unknown", "vacuous"].includes(weakest.verdict) || !ofKind.some(hasRun);
-    // These are random searches too, so they need no line of their own to say that they found nothing.
+      ["violated", "unknown", "vacuous"].includes(weakest.verdict) || !kindResults.some(hasRun);
+    // Generated initial states are a random search too, so they need no line of their own to say
+    // that they found nothing.
     if (kind === "randomStarts" && !hasProblem && hasRandomFaults) return [];
-    const wording = hasProblem ? describeProblem(weakest) : describe(ofKind, row);
-    return { title, verdict: weakest.verdict, results: ofKind, ...wording };
+    const wording = hasProblem ? describeProblem(weakest) : describe(kindResults, row);
+    return { title, verdict: weakest.verdict, results: kindResults, ...wording };
   });
 }
 
 const hasRun = ({ bounds }: Result): boolean => bounds !== undefined;
 
-/** Nothing can be done about a proof that does not apply to the variant, so only the details list it. */
+/**
+ * Tests whether a proof was skipped because it does not apply to the variant. The user can do
+ * nothing about that, so only the details list it.
+ */
 const isOmittedProof = (result: Result): boolean =>
   ["anyNetwork", "anyState"].includes(result.search.kind) &&
   result.verdict === "not checked" &&
@@ -107,8 +111,8 @@ function listSearches(results: readonly Result[]): Result[] {
   return groups.map((group) => {
     const run = group.some(hasRun) ? group.filter(hasRun) : group;
     // A property that was hardly tested must not hide one whose search is incomplete.
-    const telling = run.filter(({ isFullySearched }) => !isFullySearched);
-    return selectWeakest(telling.length > 0 ? telling : run);
+    const informative = run.filter(({ isFullySearched }) => !isFullySearched);
+    return selectWeakest(informative.length > 0 ? informative : run);
   });
 }
 
@@ -145,7 +149,10 @@ function describeScenarios(results: readonly Result[]): Wording {
   };
 }
 
-/** Only a built-in scenario has a name that the user knows. */
+/**
+ * Names the searched scenarios if they are built in. The suite's small scenarios have no names that
+ * a user would know, so those are only counted.
+ */
 function nameScenarios(searched: readonly Result[], isExhaustive: boolean): string {
   if (searched[0]!.search.kind === "everydayFault")
     return isExhaustive ? "every interleaving," : formatCountWithNoun(searched.length, "scenario");
@@ -153,7 +160,7 @@ function nameScenarios(searched: readonly Result[], isExhaustive: boolean): stri
   return isExhaustive ? `every interleaving of ${names}` : names;
 }
 
-function describeSample(results: readonly Result[], unit: string): Wording {
+function describeRandomSearch(results: readonly Result[], unit: string): Wording {
   const count = sumBy(listSearches(results), ({ states = 0 }) => states);
   const size =
     count < 1e6 ? formatWithThousandsSeparators(count) : `${(count / 1e6).toFixed(1)} million`;
@@ -173,6 +180,7 @@ function describeProof(results: readonly Result[], claim: string): Wording {
   const main = pick(bounds!, ["members", "delay", "maxEntries"]);
   const limits = formatBounds(main, " and ", bounds!.timeout?.tickMs);
   const status = markAssumption("holds", results);
-  // A module's screen is the longest, so it leaves out what the title already suggests.
+  // "holds*" occurs only for a module, whose output is the longest. So omit the claim there, which
+  // the title already suggests.
   return { status, text: status === "holds" ? `${claim}, for ${limits}` : `for ${limits}` };
 }

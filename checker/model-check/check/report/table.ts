@@ -1,10 +1,13 @@
 /**
- * Arranges the results of one scenario as a table. It is the same for a comparison, for one variant, and
- * for a change beside its base:
+ * Arranges the results of one scenario as a table, with a row per variant and a column per
+ * property. A modified variant is shown below its base:
  *
  *                 Safety  EventuallyStableLeader  ElectionRounds  RecoveryTime
  *     etcd-3.4    holds   violated                unbounded       3.5 s / 8.0 s
  *     keep-timer  holds*  holds*                  at most 4*      1.8 s / 4.1 s
+ *
+ * The terminal and the HTML report both render this table. "*" marks a result that rests on a
+ * tested assumption about a module.
  */
 
 import { intersection, minBy, union, uniq } from "es-toolkit";
@@ -28,7 +31,7 @@ import { formatChanceWithInterval, formatPercentage } from "./estimate.ts";
 
 export interface ResultTable {
   readonly titles: readonly string[];
-  /** A row lacks a cell for another module's own invariant. */
+  /** A cell is undefined if the row lacks that property, as with another module's own invariant. */
   readonly rows: readonly {
     readonly label: string;
     readonly cells: readonly (Result | undefined)[];
@@ -37,28 +40,31 @@ export interface ResultTable {
 
 const usualTitles = ["Safety", "EventuallyStableLeader", "ElectionRounds", "EventuallyCommitted"];
 
-/** Tests whether the table is all that a row has. The suite searches some properties only in rejoin. */
-export const coversOneScenario = ({ question, results }: Row): boolean =>
-  isAboutOneScenario(question) ||
+/**
+ * Tests whether all of a row's results are in the table. That also happens if the user names a
+ * property that the suite searches only in rejoin.
+ */
+export const coversOneScenario = ({ question: request, results }: Row): boolean =>
+  isAboutOneScenario(request) ||
   results.every(
     ({ search, cause }) => isInTable(search) || search.kind === "wholeCheck" || cause === "skipped",
   );
 
-/** A property has a column only if it was checked for some row. */
+/** Builds the table. A property gets a column only if it was checked for some row. */
 export function tabulate(rows: readonly Row[]): ResultTable {
   // A base is shown once, even if several changes extend it, or it is a row itself.
-  const labels = new Set(rows.map(({ question }) => question.label));
+  const labels = new Set(rows.map(({ question: request }) => request.label));
   const lines = rows.flatMap((row) => {
     const { label, variant, named } = row.question;
-    const ofBase = row.besideBase.filter(({ search }) => search.aside === "base");
+    const baseResults = row.besideBase.filter(({ search }) => search.aside === "base");
     const own = { label, columns: groupByTitle(listScenarioResults(row), named) };
-    if (ofBase.length === 0) return [own];
+    if (baseResults.length === 0) return [own];
 
     // A label is the name of its variant, followed by the options of its row.
     const baseLabel = variant.base!.name + label.slice(variant.name.length);
     if (labels.has(baseLabel)) return [own];
     labels.add(baseLabel);
-    return [{ label: baseLabel, columns: groupByTitle(ofBase, named) }, own];
+    return [{ label: baseLabel, columns: groupByTitle(baseResults, named) }, own];
   });
 
   const checked = lines.flatMap(({ columns }) =>
@@ -86,7 +92,10 @@ function groupByTitle(results: readonly Result[], named: readonly string[]): Map
   return new Map([...groups].map(([title, group]) => [title, mergeIntoCell(group)]));
 }
 
-/** Several properties hold together only under the assumptions and within the bounds of each. */
+/**
+ * Merges the results of one column into a cell. Together, they hold only under all of their
+ * assumptions, and within the narrowest bounds.
+ */
 function mergeIntoCell(results: readonly Result[]): Result {
   const weakest = selectWeakest(results);
   if (weakest.verdict !== "holds") return weakest;
@@ -105,7 +114,10 @@ const weakestFirst: readonly Verdict[] = [
   "vacuous",
 ];
 
-/** Returns the result that stands for several on the screen. They "hold" only if none of them is open. */
+/**
+ * Returns the result that represents several in the output. They are shown as "holds" only if none
+ * of them is undecided.
+ */
 export function selectWeakest(results: readonly Result[]): Result {
   return minBy(sortResults(results), ({ verdict, cause }) =>
     cause === "skipped" ? weakestFirst.length : weakestFirst.indexOf(verdict),
@@ -120,15 +132,16 @@ export function describeCell(result: Result): string {
   if (cause === "suspicion") return "suspected";
   if (worstCase?.value === "unbounded") return "unbounded";
 
-  const star = assumes === undefined ? "" : "*";
+  const marker = assumes === undefined ? "" : "*";
   const newEntries = result.bounds?.maxNewEntries;
   if (newEntries !== undefined)
-    return `${verdict}${star} up to ${newEntries} new ${newEntries === 1 ? "entry" : "entries"}`;
+    return `${verdict}${marker} up to ${newEntries} new ${newEntries === 1 ? "entry" : "entries"}`;
   const campaigns = result.bounds?.searchedCampaigns;
   if (campaigns !== undefined) return `${verdict} up to ${campaigns} election rounds`;
 
-  // A finite count beside a livelock is no worst case, and neither is that of a search which has not ended.
-  if (worstCase === undefined || isLivelock(result) || verdict === "unknown") return verdict + star;
+  // A finite count is not a worst case if the cluster can livelock, or if the search did not end.
+  if (worstCase === undefined || isLivelock(result) || verdict === "unknown")
+    return verdict + marker;
 
   const { value, bound, withoutCollisions } = worstCase;
   const amount = isWorstTime(result) ? formatWorstTime(value, result) : String(value);
@@ -136,7 +149,7 @@ export function describeCell(result: Result): string {
   // People copy such a time into their service objectives, so its cell has the condition too.
   if (isWorstTime(result) && result.bounds?.delay === "sync")
     condition = " with zero message delay";
-  if (verdict === "holds") return `at most ${amount}${star}${condition}`;
+  if (verdict === "holds") return `at most ${amount}${marker}${condition}`;
   return `${verdict}, ${bound === "atLeast" ? "at least" : "up to"} ${amount}${condition}`;
 }
 

@@ -1,9 +1,11 @@
 /**
- * Plans what is particular to `check NEW --from OLD`. Its searches of mixtures are in rollout-suite.ts.
+ * Plans the parts of `check NEW --from OLD` that concern the new variant alone. The searches of
+ * mixed-version clusters are in rollout-suite.ts.
  *
- * The default check of the new variant comes first, and is the answer about the time after the rollout. It counts
- * only if it does not pass, since its "holds" says nothing about a mixture. The code that a module has for old
- * peers never runs there, so its coverage is that of both parts together.
+ * After a rolling upgrade, the cluster runs only the new variant, so the plan begins with the
+ * default check of that variant. Its tasks are _adopted_ into the upgrade's plan, where they count
+ * only if they do not pass: their "holds" says nothing about a mixed-version cluster. A module's
+ * code for old peers never runs in them, so its coverage is measured over both parts together.
  */
 
 import { attempt, difference, omit } from "es-toolkit";
@@ -23,20 +25,26 @@ import type { Row, SearchName } from "#checker/model-check/check/result.ts";
 import { shortRejoin, type SearchLister } from "#checker/model-check/check/suite/searches.ts";
 import type { Task } from "#checker/model-check/check/task.ts";
 
-/** Returns the question about the new variant alone. */
-export const askAboutNew = (question: CheckRequest): CheckRequest => ({
-  ...question,
-  variant: question.variant.rollout!.to,
+/** Returns the same request for the new variant alone. */
+export const askAboutNew = (request: CheckRequest): CheckRequest => ({
+  ...request,
+  variant: request.variant.rollout!.to,
 });
 
-/** The role that each task of that question has in the rollout's check. The others only give advice. */
+/**
+ * Maps the role of a task in the new variant's check to its role in the upgrade's. Tasks with other
+ * roles only give advice, and are dropped.
+ */
 const adoptedRoles: Partial<Record<TaskRole, TaskRole>> = {
   required: "prerequisite",
   attempt: "refuter",
   shortcut: "shortcut",
 };
 
-/** Returns a task of that question as a part of the rollout's check, or nothing if it only gives advice. */
+/**
+ * Converts a task of the new variant's check into one of the upgrade's. Returns none if it only
+ * gives advice.
+ */
 export function adoptTask(task: Task): Task[] {
   const { search, scope, unlessProved } = task;
   const role = adoptedRoles[task.role];
@@ -56,21 +64,22 @@ export const adoptSearch = (search: SearchName): SearchName => ({
 export const leftBehindId = "left-behind";
 
 /**
- * The rejoin of a member in the cluster that the upgrade leaves behind. There is no search if that cluster is the
- * one that `init` describes, which the default check of the new variant covers.
+ * Searches the rejoin of a member in the cluster that the upgrade leaves behind, whose durable
+ * custom state may differ from that of a fresh cluster. There is no search if it is the state that
+ * `init` describes, which the default check of the new variant covers.
  */
-export const rejoinAfterRollout: SearchLister = (question) => {
-  const { to } = question.variant.rollout!;
+export const rejoinAfterRollout: SearchLister = (request) => {
+  const { to } = request.variant.rollout!;
   if (!findModule(to.rules)?.durable?.length) return [];
-  const [chain] = leaderLast(question);
-  // If the module throws, the other searches say so with the details.
+  const [chain] = leaderLast(request);
+  // Ignore an exception from the module here. The other searches will report it with the details.
   const [, own] = attempt(() => findLeftovers(chain!.setup, to));
   if (!own) return [];
 
   const fields = formatList(
     Object.entries(own).map(([name, value]) => `own.${name} = ${JSON.stringify(value)}`),
   );
-  return shortRejoin(askAboutNew(question)).map(({ setup, ...search }) => {
+  return shortRejoin(askAboutNew(request)).map(({ setup, ...search }) => {
     const cluster = listMemberStates(setup).map((member) => ({ ...member, own }));
     const description = "A follower rejoins in the cluster that the upgrade leaves behind.";
     const where = `in a rejoin with ${fields}, which no upgrade changes`;
@@ -83,14 +92,18 @@ export const rejoinAfterRollout: SearchLister = (question) => {
 };
 
 /** Returns all results in which the new variant ran, for the assessment of its coverage and its known bugs. */
-export function toRowOfNew({ question, results, besideBase }: Row): Row {
+export function toRowOfNew({ question: request, results, besideBase }: Row): Row {
   const passed = besideBase.filter(({ verdict }) => verdict !== "vacuous");
-  return { question: askAboutNew(question), results: [...results, ...passed], besideBase: [] };
+  return { question: askAboutNew(request), results: [...results, ...passed], besideBase: [] };
 }
 
-/** @throws UsageError if an option selects one scenario, or a named property has no meaning in a mixture. */
+/**
+ * Rejects what a rolling upgrade cannot check: an option that selects one scenario, or a property
+ * that has no meaning in a mixed-version cluster.
+ */
 export function rejectInRollout({ variant, options, named, customProperties }: CheckRequest): void {
-  // In one scenario, members would be upgraded at any moment, which correct designs need not survive unharmed.
+  // In a single scenario, members could be upgraded at any moment, which even a correct design need
+  // not tolerate.
   const option = [...scenarioOptionNames, "preVote" as const].find(
     (name) => options[name] !== undefined,
   );

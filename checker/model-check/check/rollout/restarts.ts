@@ -1,4 +1,12 @@
-/** Defines the searches in which a rolling restart upgrades the members (see model/cluster/faults/rolling-restart.ts). */
+/**
+ * Defines the searches of a rolling restart, in which an operator upgrades one member at a time,
+ * and waits for the cluster to become healthy in between (see
+ * model/cluster/faults/rolling-restart.ts).
+ *
+ * Some searches follow the whole upgrade, to find out whether it finishes and how many elections it
+ * costs. The others stop while a member is still old, to check that such a mixed-version cluster
+ * keeps its leader and commits writes.
+ */
 
 import { listAllowedSizes, usualSize } from "#checker/model-check/check/suite/allowed-clusters.ts";
 import {
@@ -25,13 +33,13 @@ export const rolloutIds = {
   pairWrite: "pair-write",
 } as const;
 
-interface Restarts {
+interface RestartPlan {
   readonly name: string;
   readonly where: string;
   readonly upgrades: UpgradeRule;
-  /** A transfer takes the place of the last restart, so that the cluster stays a mixture. */
+  /** Replaces the last restart by a leadership transfer, so that one member keeps the old version. */
   readonly transfers?: 1;
-  /** Default: all that the transfer leaves. */
+  /** The number of restarts. Default: one per member, less the transfer. */
   readonly restarts?: number;
   /** Default: the shortest that etcd accepts. The user's timers replace it. */
   readonly electionTick?: number;
@@ -39,7 +47,7 @@ interface Restarts {
   readonly size?: number;
 }
 
-/** The whole chain of restarts. */
+/** The whole upgrade, in which the leader restarts last. */
 export const leaderLast = forEachLeader({
   name: rolloutIds.leaderLast,
   where: "with the leader last",
@@ -52,18 +60,24 @@ export const anyOrder = forEachLeader({
   upgrades: "anyOrder",
 });
 
-/** All members but one may be upgraded. An election or one transfer may then give the mixture another leader. */
-const mixtures = { upgrades: "anyOrder", transfers: 1 } as const;
+/**
+ * All members but one may be upgraded. An election or one transfer may then give the mixed-version
+ * cluster another leader.
+ */
+const mixedVersions = { upgrades: "anyOrder", transfers: 1 } as const;
 
 export const anyVersionMix = forEachLeader({
-  ...mixtures,
+  ...mixedVersions,
   name: rolloutIds.anyMixture,
   where: "while nothing fails",
 });
 
-/** A module may derive its timers from the timeout, so that a mixture works with one and fails with another. */
+/**
+ * A module may derive its timers from the timeout, so a mixed-version cluster can work with one
+ * timeout and fail with another.
+ */
 export const anyVersionMixWithDefaultTimeout = forEachLeader({
-  ...mixtures,
+  ...mixedVersions,
   name: rolloutIds.defaultTimeout,
   where: "with etcd's default timeout, while nothing fails",
   electionTick: 10,
@@ -72,7 +86,7 @@ export const anyVersionMixWithDefaultTimeout = forEachLeader({
 /** One new member is enough for a new leader to meet old followers, and an old leader a new follower. */
 export const writeAfterFirstRestart = withSettledWrite(
   forEachLeader({
-    ...mixtures,
+    ...mixedVersions,
     name: rolloutIds.firstWrite,
     where: "in a healthy mixed-version cluster",
     restarts: 1,
@@ -81,45 +95,52 @@ export const writeAfterFirstRestart = withSettledWrite(
 
 export const writeInAnyVersionMix = withSettledWrite(
   forEachLeader({
-    ...mixtures,
+    ...mixedVersions,
     name: rolloutIds.anyWrite,
     where: "in a healthy mixed-version cluster",
   }),
 );
 
 /**
- * With three members, a module's states may use up the search before any write. Two are enough for each
- * direction in which a write can be forwarded: from an old follower to a new leader, and the reverse.
+ * Searches a write in a cluster of two. With three members, a module's states may exhaust the
+ * search before any write. Two are enough for both directions in which a write can be forwarded:
+ * from an old follower to a new leader, and the reverse.
  */
-export const writeInPair: SearchLister = (question) => {
-  if (listAllowedSizes(question, [2])[0] !== 2 || question.options.members !== undefined) return [];
+export const writeInPair: SearchLister = (request) => {
+  if (listAllowedSizes(request, [2])[0] !== 2 || request.options.members !== undefined) return [];
   const plan = {
-    ...mixtures,
+    ...mixedVersions,
     name: rolloutIds.pairWrite,
     where: "in a healthy mixed-version cluster",
     size: 2,
   };
-  const searches = upTo(maxFaultStates, withSettledWrite(forEachLeader(plan)))(question);
+  const searches = upTo(maxFaultStates, withSettledWrite(forEachLeader(plan)))(request);
   return searches.filter(({ skipReason }) => skipReason === undefined).slice(0, 1);
 };
 
-/** The client waits until the mixture has settled, because earlier writes would multiply the states. */
+/**
+ * Lets the client write only once the cluster has settled, because earlier writes would multiply
+ * the states.
+ */
 function withSettledWrite(searches: SearchLister): SearchLister {
   const progressOptions = { writesOnlyWhenSettled: true };
-  return (question) => searches(question).map((search) => ({ ...search, progressOptions }));
+  return (request) => searches(request).map((search) => ({ ...search, progressOptions }));
 }
 
-/** In any order, the rollout of PreVote has 3,700,000 states. With the leader last, it has 95,000. */
+/**
+ * Enough for the upgrade to PreVote, which has 3,700,000 states in any order, and 95,000 with the
+ * leader last.
+ */
 const maxRolloutStates = 4_000_000;
 
 /**
  * Returns a search from a healthy cluster of old members under each leader that the variants allow. A witness,
  * for example, never leads. Built-in rules treat all members alike, so for them one leader stands for all.
  */
-function forEachLeader(plan: Restarts): SearchLister {
+function forEachLeader(plan: RestartPlan): SearchLister {
   const { name, where, upgrades, transfers = 0, electionTick = minServerElectionTick } = plan;
-  return (question) => {
-    const members = listDefaultNames(listAllowedSizes(question, [plan.size ?? usualSize])[0]);
+  return (request) => {
+    const members = listDefaultNames(listAllowedSizes(request, [plan.size ?? usualSize])[0]);
     const { restarts = members.length - transfers } = plan;
     const budgets = { crashes: restarts, restarts, ...(transfers > 0 && { transfers }) };
     const fields = { name, budgets, electionTick, targets: members };
@@ -138,12 +159,12 @@ function forEachLeader(plan: Restarts): SearchLister {
           isLarge: true,
           mayStopQuorum: name === rolloutIds.pairWrite,
         },
-        question,
+        request,
       );
       return { ...search, name: { kind: "oneUpgrade", id, where }, maxStates: maxRolloutStates };
     });
     const allowed = searches.filter(({ skipReason }) => skipReason?.kind !== "evaded");
     if (allowed.length === 0) return searches.slice(0, 1);
-    return runsModule(question.variant) ? allowed : allowed.slice(0, 1);
+    return runsModule(request.variant) ? allowed : allowed.slice(0, 1);
   };
 }

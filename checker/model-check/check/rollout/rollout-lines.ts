@@ -1,11 +1,15 @@
 /**
- * Words what is particular to the check of a rollout: who is to blame, and a line for each question that an
- * operator has.
+ * Writes the output of a rolling upgrade's check, with one paragraph for each concern of an
+ * operator:
  *
- *     Data        No committed write was lost in 450,000 random steps with faults …
- *     Restarts    With the leader last, the whole upgrade costs at most 1 election. …
- *     During     Each mixed-version cluster that the search reaches keeps its leader unless something fails. …
- *     After  The default check of etcd-3.4+prevote finds no violation.
+ *     Data      No committed write was lost in 450,000 random steps with faults …
+ *     Restarts  With the leader last, the whole upgrade costs at most 1 election. …
+ *     During    Each mixed-version cluster that the search reaches keeps its leader unless …
+ *     After     The default check of etcd-3.4+prevote finds no violation.
+ *
+ * `chooseLine` assigns each result to a paragraph, and one function in `describers` writes it.
+ * Every claim goes through `describeIfSupported`, which withholds it unless the searches behind it
+ * have run and passed.
  */
 
 import { compact, difference, partition, pick, sumBy, union, uniq, uniqBy } from "es-toolkit";
@@ -30,11 +34,14 @@ import {
 import { removedLeaderBug } from "#checker/model-check/check/report/known-bugs.ts";
 import { selectWeakest } from "#checker/model-check/check/report/table.ts";
 
-/** Returns the subject of the first line, if a result prevents a PASS. */
-export function nameBlamed({ from, to }: Rollout, culprit: Result): string {
-  if (culprit.search.id === leftBehindId) return `After the upgrade from ${from.name}, ${to.name}`;
-  if (culprit.search.kind === "alone") return `By itself, ${to.name}`;
-  if (culprit.needsNoUpgrade) return `Before any upgrade, ${from.name} alone`;
+/**
+ * Returns the subject of the headline for a failure: the old variant, the new one, or the upgrade
+ * itself.
+ */
+export function nameBlamed({ from, to }: Rollout, failure: Result): string {
+  if (failure.search.id === leftBehindId) return `After the upgrade from ${from.name}, ${to.name}`;
+  if (failure.search.kind === "alone") return `By itself, ${to.name}`;
+  if (failure.needsNoUpgrade) return `Before any upgrade, ${from.name} alone`;
   return `The rolling upgrade from ${from.name} to ${to.name}`;
 }
 
@@ -86,10 +93,14 @@ const isFrom = ({ search }: Result, ...ids: readonly string[]): boolean =>
   ids.some((id) => search.id.startsWith(`${id}/`));
 
 function describeData(results: Results): Paragraph[] {
-  const sentence = report("Safety under faults is", results, (searched) => {
-    const ofWrites = searched.filter(({ property }) => property === "CommittedEntriesSurvive");
-    const claim = ofWrites.length > 0 ? "No committed write was lost" : "No violation was found";
-    const counted = uniqBy(ofWrites.length > 0 ? ofWrites : searched, ({ search }) => search.id);
+  const sentence = describeIfSupported("Safety under faults is", results, (searched) => {
+    const writeResults = searched.filter(({ property }) => property === "CommittedEntriesSurvive");
+    const claim =
+      writeResults.length > 0 ? "No committed write was lost" : "No violation was found";
+    const counted = uniqBy(
+      writeResults.length > 0 ? writeResults : searched,
+      ({ search }) => search.id,
+    );
     const steps = formatWithThousandsSeparators(sumBy(counted, ({ states = 0 }) => states));
     return `${claim} in ${steps} random steps with faults and ${formatSizes(counted)}, apart from steps that would trigger a known bug of etcd.`;
   });
@@ -97,23 +108,26 @@ function describeData(results: Results): Paragraph[] {
 }
 
 function describeRestarts(results: Results, row: Row): Paragraph[] {
-  const select = (id: string) => withoutVoidCosts(results.filter((each) => isFrom(each, id)));
+  const select = (id: string) => withoutUnboundedCosts(results.filter((each) => isFrom(each, id)));
   const leaderLast = select(rolloutIds.leaderLast);
   const anyOrder = select(rolloutIds.anyOrder);
 
-  const withLeaderLast = report("The upgrade with the leader last is", leaderLast, (searched) =>
-    compact([
-      `With the leader last, ${describeCost(searched)}.`,
-      warnOfSkippedLivelock(leaderLast),
-      `Before each restart, wait until ${healthyCondition}.`,
-      `This covers ${describeExtent(searched)}.`,
-      noteOneLeader(searched, row),
-    ]).join(" "),
+  const withLeaderLast = describeIfSupported(
+    "The upgrade with the leader last is",
+    leaderLast,
+    (searched) =>
+      compact([
+        `With the leader last, ${describeCost(searched)}.`,
+        warnOfSkippedLivelock(leaderLast),
+        `Before each restart, wait until ${healthyCondition}.`,
+        `This covers ${describeExtent(searched)}.`,
+        noteOneLeader(searched, row),
+      ]).join(" "),
   );
   // Only the search for progress finds out whether the operator might wait forever.
   const checksEnd = leaderLast.some(({ property }) => findProperty(property)?.kind === "progress");
 
-  const inAnyOrder = report("Other orders are", anyOrder, (searched) =>
+  const inAnyOrder = describeIfSupported("Other orders are", anyOrder, (searched) =>
     compact([
       describeOtherOrders(searched),
       warnOfSkippedLivelock(anyOrder),
@@ -153,8 +167,11 @@ function formatWorstCost(searched: Results): string | null {
 const hasSkippedLivelock = ({ cause, method }: Result): boolean =>
   cause === "skipped" && method !== undefined;
 
-/** A worst case under one initial leader must not pass for that of a rollout which livelocks under another. */
-function withoutVoidCosts(results: Results): Results {
+/**
+ * Drops the counts of a property that is unbounded under some initial leader. A worst case under
+ * one leader must not pass for that of the whole upgrade.
+ */
+function withoutUnboundedCosts(results: Results): Results {
   const unbounded = results.filter(hasSkippedLivelock).map(({ property }) => property);
   return results.filter((each) => hasSkippedLivelock(each) || !unbounded.includes(each.property));
 }
@@ -163,11 +180,14 @@ const warnOfSkippedLivelock = (results: Results) =>
   results.some(hasSkippedLivelock) &&
   "The restarts may livelock, so their cost has no known bound.";
 
-/** A module may treat its members differently. For built-in rules, one leader stands for all. */
-function noteOneLeader(searched: Results, { question }: Row) {
+/**
+ * Warns if only one initial leader was tried for a module, which may treat its members differently.
+ * Built-in rules treat all alike.
+ */
+function noteOneLeader(searched: Results, { question: request }: Row) {
   const leaders = uniq(searched.map(({ search }) => search.id.split("/")[1]));
   return (
-    runsModule(question.variant) && leaders.length === 1 && "Only one initial leader was tried."
+    runsModule(request.variant) && leaders.length === 1 && "Only one initial leader was tried."
   );
 }
 
@@ -183,25 +203,27 @@ function describeMixedVersions(results: Results, row: Row): Paragraph[] {
 
   return [
     [
-      report("Step-downs while nothing fails are", healthy, (searched) =>
-        describeHealthyMixtures(searched, row),
+      describeIfSupported("Step-downs while nothing fails are", healthy, (searched) =>
+        describeHealthyClusters(searched, row),
       ),
     ],
     [
       // If the first paragraph makes no claim, it has given the reason.
       withDefaultTimeout.some(({ verdict }) => verdict !== "not checked") &&
-        report("Step-downs with etcd's default timeout are", withDefaultTimeout, (searched) =>
-          describeDefaultTimeout(searched, row),
+        describeIfSupported(
+          "Step-downs with etcd's default timeout are",
+          withDefaultTimeout,
+          (searched) => describeDefaultTimeout(searched, row),
         ),
-      report("Writes to a healthy mixed-version cluster are", writes, describeWrites),
+      describeIfSupported("Writes to a healthy mixed-version cluster are", writes, describeWrites),
     ],
     [
-      report(
+      describeIfSupported(
         "Livelocks after a fault are",
         livelocks,
         () => "No fault that was tried led to a livelock.",
       ),
-      report("Recovery is", recovery, (searched) =>
+      describeIfSupported("Recovery is", recovery, (searched) =>
         searched.some(({ property }) => property === "EventuallyRecovers")
           ? "Recovery was possible in every state tried, but its time is not checked."
           : "A stable leader stays reachable while one member is down.",
@@ -210,9 +232,9 @@ function describeMixedVersions(results: Results, row: Row): Paragraph[] {
   ];
 }
 
-function describeHealthyMixtures(searched: Results, row: Row): string {
+function describeHealthyClusters(searched: Results, row: Row): string {
   const names = nameProperties(searched);
-  // A module may hand over by itself, which is no step-down.
+  // A module may transfer the leadership by itself, which does not count as a step-down.
   const keeps = runsModule(row.question.variant)
     ? "keeps its leader, apart from leadership transfers,"
     : "keeps its leader";
@@ -226,7 +248,10 @@ function describeHealthyMixtures(searched: Results, row: Row): string {
   ]).join(" ");
 }
 
-/** It must say what `withRollingRestart` allows before a transfer. One member stays old. */
+/**
+ * Says which members the search restarts. This must match what `withRollingRestart` allows before a
+ * transfer. One member stays old.
+ */
 function describeRestarted({ bounds }: Result): string {
   const followers = bounds!.members![0]! - 2;
   if (followers < 1) return "any one member";
@@ -246,7 +271,8 @@ function describeDefaultTimeout(searched: Results, row: Row): string {
 function describeWrites(searched: Results): string {
   const search = `A short search with a timeout of ${formatTimeouts(searched)}`;
   const finished = searched.filter(({ hasReachedSize }) => !hasReachedSize);
-  // It lists the mixtures first, and may reach its size before the cluster has settled in any of them.
+  // The search explores the restarts first, and may reach its limit before the cluster has settled
+  // anywhere.
   if (finished.length === 0)
     return `${search} did not finish, so it may not have tried a write in any healthy mixed-version cluster.`;
 
@@ -259,16 +285,16 @@ function describeWrites(searched: Results): string {
   return `${search} found no write that a healthy mixed-version cluster with one new member fails to commit.${rest}`;
 }
 
-function describeAfterUpgrade(results: Results, { question }: Row): Paragraph[] {
-  const { variant, options, named } = question;
+function describeAfterUpgrade(results: Results, { question: request }: Row): Paragraph[] {
+  const { variant, options, named } = request;
   const { name, base } = variant.rollout!.to;
-  const [leftBehind, plain] = partition(results, ({ search }) => search.id === leftBehindId);
+  const [leftBehind, defaultCheck] = partition(results, ({ search }) => search.id === leftBehindId);
   const isPartial = named.length > 0 || (options.quick && base !== undefined);
   const check = `${isPartial ? "A part of the" : "The"} default check of ${name}`;
   return [
     [
-      report(`${check} is`, plain, () => `${check} finds no violation.`),
-      report(
+      describeIfSupported(`${check} is`, defaultCheck, () => `${check} finds no violation.`),
+      describeIfSupported(
         "A rejoin after the upgrade is",
         leftBehind,
         ([first]) => `No violation was found ${first!.search.where}.`,
@@ -278,32 +304,38 @@ function describeAfterUpgrade(results: Results, { question }: Row): Paragraph[] 
 }
 
 /**
- * Words some results, or returns "" if there are none. It makes no claim if one of them is a problem, or if the
- * check has ended before them.
+ * Returns the claim that `describe` makes about some results, if they support it. If one is
+ * violated or undecided, or the check ended before them, it says that instead. Returns "" if there
+ * are no results.
  *
- * @param subject - Is followed by "undecided" or "not checked".
- * @param describe - Words the claim of the searches that have run.
+ * @param subject - The beginning of a sentence that continues with "undecided" or "not checked".
  */
-function report(subject: string, results: Results, describe: (searched: Results) => string) {
+function describeIfSupported(
+  subject: string,
+  results: Results,
+  describe: (searched: Results) => string,
+) {
   if (results.length === 0) return "";
   const { verdict, property, reason } = selectWeakest(results);
   if (verdict === "violated") return `${property} is violated.`;
   if (verdict === "unknown") return `${subject} undecided: ${reason}.`;
 
   const [missing, searched] = partition(results, (each) => each.verdict === "not checked");
-  // The first line of the screen names `--skip`, so no other line repeats that reason.
+  // The headline already names `--skip`, so do not repeat that reason here.
   const [skipped, unskipped] = partition(missing, ({ cause }) => cause === "skipped");
   if (searched.length === 0 && unskipped.length === 0) return `${subject} not checked.`;
   if (searched.length === 0 || missing.some(({ cause }) => cause === "ended"))
     return `${subject} not checked, because ${unskipped.at(-1)!.reason}.`;
 
-  // A worst case that holds shows its premise too.
-  const premises = searched.flatMap((each) => (each.verdict === "holds" ? namePremise(each) : []));
-  const gaps = skipped.filter(({ property }) => !premises.includes(property));
+  // A worst case that holds also proves its prerequisite, so do not list that as left out.
+  const prerequisites = searched.flatMap((each) =>
+    each.verdict === "holds" ? namePrerequisite(each) : [],
+  );
+  const gaps = skipped.filter(({ property }) => !prerequisites.includes(property));
   return describe(searched) + (gaps.length > 0 ? ` It leaves out ${nameProperties(gaps)}.` : "");
 }
 
-function namePremise({ property }: Result): string[] {
+function namePrerequisite({ property }: Result): string[] {
   const known = findProperty(property);
   return compact([known && findPrerequisite(known)?.name]);
 }
@@ -320,16 +352,19 @@ function nameProperties(results: Results): string {
 const formatSizes = (results: Results): string =>
   formatBounds({ members: results.flatMap(({ bounds }) => bounds?.members ?? []) });
 
-/** A star refers to what the searches have assumed about a module. */
+/**
+ * Describes the bounds of some exhaustive searches. "*" refers to the footnote with their
+ * assumptions about a module.
+ */
 function describeExtent(results: Results): string {
-  const star = results.some(({ assumes }) => assumes) ? "*" : "";
+  const marker = results.some(({ assumes }) => assumes) ? "*" : "";
   const hasWrite = results.some(({ property }) => property === eventuallyCommitted.name);
   const writes = hasWrite ? "no client writes but that of EventuallyCommitted" : "no client writes";
   const timeout = `an election timeout of ${formatTimeouts(results)}`;
   const network = results.flatMap(({ bounds = {} }) =>
     listPhrases(pick(bounds, ["delay", "order", "skew"])),
   );
-  return `every interleaving${star} with ${formatList([formatSizes(results), timeout, ...uniq(network), writes])}`;
+  return `every interleaving${marker} with ${formatList([formatSizes(results), timeout, ...uniq(network), writes])}`;
 }
 
 /** Returns "5 ticks". */
@@ -345,10 +380,10 @@ export function listRolloutNotes({ question: { variant } }: Row): string[] {
   const borrowed = listDifferingRules(from.rules, to.rules).map((name) =>
     borrowedRules[name]?.({ from, to }),
   );
-  const [ofOld, ofNew, shared] = [from, to, variant].map((each) =>
+  const [oldInvariants, newInvariants, shared] = [from, to, variant].map((each) =>
     listModuleInvariants(each).map(({ name }) => name),
   ) as [string[], string[], string[]];
-  const unchecked = difference(union(ofOld, ofNew), shared);
+  const unchecked = difference(union(oldInvariants, newInvariants), shared);
   const losesFix =
     from.rules.removedLeaderRead === "confirmed" && to.rules.removedLeaderRead !== "confirmed";
   return compact([
@@ -359,18 +394,21 @@ export function listRolloutNotes({ question: { variant } }: Row): string[] {
   ]);
 }
 
-/** For each of the `sharedRules` of build-rollout.ts, says how old members differ from the real old variant. */
+/**
+ * For each rule that all members must share (see build-rollout.ts), says how the old members of the
+ * check differ from the real old variant.
+ */
 const borrowedRules: Partial<Record<string, (rollout: Rollout) => string>> = {
   restartTicks: ({ from, to }) =>
     `${from.name} and ${to.name} advance their timers differently after a restart, but this check lets all members do it as ${to.name} does`,
   repeatedRead({ from, to }) {
-    const habit = readRetries[from.rules.repeatedRead ?? "newId"];
+    const oldBehavior = readRetries[from.rules.repeatedRead ?? "newId"];
     const { repeatedRead } = to.rules;
     const inCheck =
       repeatedRead === "none"
         ? "this check lets it retry none"
         : `this check lets it retry with ${repeatedRead === "sameId" ? "the same" : "a new"} ID`;
-    return `${from.name} ${habit}, but ${inCheck}, as ${to.name} does`;
+    return `${from.name} ${oldBehavior}, but ${inCheck}, as ${to.name} does`;
   },
 };
 

@@ -1,4 +1,8 @@
-/** Lists what `check NEW --from OLD` runs on mixtures of the two variants, in tables like those of ../suite/suite.ts. */
+/**
+ * Lists the searches that `check NEW --from OLD` runs on mixed-version clusters. The tables have
+ * the same form as those of ../suite/suite.ts: each line names some searches, the properties to
+ * check in them, and a policy.
+ */
 
 import { policies } from "#checker/model-check/check/policy.ts";
 import { memberDown, splitVotes } from "#checker/model-check/check/suite/faults/elections.ts";
@@ -49,12 +53,18 @@ const { required, attempt, prerequisite } = policies;
  * What is required of a rolling restart. The next restart waits until the cluster is healthy again, so all members
  * must come to follow one leader, and have its log. A client's write would make ten times the states.
  */
-const chain = [stable, rounds, "StepDowns", "EventuallyFollowed", catchesUp, safety];
+const restartProperties = [stable, rounds, "StepDowns", "EventuallyFollowed", catchesUp, safety];
 
-/** Two variants need not work together with a timeout that etcd refuses. */
-const generatedMixtures = (part: "first" | "rest") => generatedStarts(part, minServerElectionTick);
+/**
+ * Generated initial states, with the shortest timeout that etcd accepts. Two variants need not work
+ * together with a shorter one.
+ */
+const generatedClusters = (part: "first" | "rest") => generatedStarts(part, minServerElectionTick);
 
-/** The user's timers apply to every search, so this one would only repeat `anyMixture`. */
+/**
+ * If the user sets the timers, they apply to every search, so this one would only repeat
+ * `anyVersionMix`.
+ */
 const defaultTimeout = unless(setsTimers, upTo(2_000_000, anyVersionMixWithDefaultTimeout));
 
 // These give up at a number of states.
@@ -62,9 +72,11 @@ const firstWrite = upTo(500_000, writeAfterFirstRestart);
 const anyWrite = upTo(1_500_000, writeInAnyVersionMix);
 
 /**
- * All but the first begin with only old members. The default check of the new variant precedes them (see
- * plan-rollout.ts). Under faults, `stable` and `commits` are required only with PreVote (see skip-reasons.ts).
- * A healthy mixed-version cluster must commit a write in any case.
+ * The searches of `--quick`. All but the first begin with only old members, and the default check
+ * of the new variant precedes them (see plan-rollout.ts).
+ *
+ * Under faults, `stable` and `commits` are required only with PreVote (see skip-reasons.ts). A
+ * healthy mixed-version cluster must commit a write in any case.
  */
 // prettier-ignore
 export const quickRolloutSuite: readonly SuiteLine[] = [
@@ -74,9 +86,9 @@ export const quickRolloutSuite: readonly SuiteLine[] = [
   [shortTimedSample,               [reads, own],                  attempt],
   [writeInPair,                    [commits],                     attempt],
   [firstTarget(memberDown),        [stable, commits, reachable],  required],
-  [generatedMixtures("first"),     [stable, commits],             attempt],
+  [generatedClusters("first"),     [stable, commits],             attempt],
   [firstTarget(anyVersionMix),        ["StepDowns:0"],               required],
-  [firstTarget(leaderLast),        chain,                         required],
+  [firstTarget(leaderLast),        restartProperties,                         required],
   [firstTarget(firstWrite),        [commits],                     attempt],
 ];
 
@@ -86,23 +98,26 @@ export const rolloutSuite: readonly SuiteLine[] = [
   [mediumSample,                   [safety, reads, own],          attempt],
   [longRecovery,                   [recovers, stable, own],       attempt],
   [loadedSample,                   [safety, reads, own],          attempt],
-  [generatedMixtures("rest"),      [stable, commits],             attempt],
+  [generatedClusters("rest"),      [stable, commits],             attempt],
   [firstTarget(splitVotes),        [stable],                      attempt],
-  [otherTargets(leaderLast),       chain,                         required],
+  [otherTargets(leaderLast),       restartProperties,                         required],
   [otherTargets(anyVersionMix),       ["StepDowns:0"],               required],
   [firstTarget(anyWrite),          [commits],                     attempt],
   [firstTarget(defaultTimeout),    ["StepDowns:0"],               attempt],
-  [firstTarget(anyOrder),          chain,                         attempt],
+  [firstTarget(anyOrder),          restartProperties,                         attempt],
 ];
 
 /** A user's invariant may read any term or index, so it needs the search that sees the real ones. */
-const unreducedChain: SearchLister = (question) =>
-  leaderLast(question).map((search) => ({ ...search, scope: { kind: "scenario" } }));
+const unreducedRestarts: SearchLister = (request) =>
+  leaderLast(request).map((search) => ({ ...search, scope: { kind: "scenario" } }));
 
-/** No proof covers a rollout, so the chain of restarts takes the place of the proof, and of rejoin. */
+/**
+ * Where each kind of property is decided if the user names it. No proof covers a rolling upgrade,
+ * so the rolling restart replaces both the proof and rejoin.
+ */
 // prettier-ignore
 export const rolloutDeciders: readonly Decider[] = [
   [leaderLast,                                     ["safety", "counter", "progress"]],
-  [unreducedChain,                                 ["user"]],
+  [unreducedRestarts,                                 ["user"]],
   [anyVersionMix,                                     ["transfer"]],
 ];

@@ -23,7 +23,7 @@ import type { CheckRequest } from "#checker/model-check/check/check-request.ts";
 
 export const usualSize = 3;
 
-/** Two members come last, because they survive no fault. */
+/** The sizes to fall back on, in order. Two members come last, because they survive no fault. */
 const otherSizes = [3, 4, 5, 6, 7, 2];
 
 /** Lists the sizes that a search may have, the best first. With `--members`, there is only that one. */
@@ -31,8 +31,8 @@ const listSizes = ({ options }: CheckRequest, preferred: readonly number[]): num
   options.members === undefined ? union(preferred, otherSizes) : [options.members];
 
 /**
- * A design's `allowsStart` may take a third member for granted, and throw without it. Nor need it expect more
- * than the five members of a random search.
+ * Tests whether a module allows an initial state. Its `allowsStart` may assume three to five
+ * members, and throw for other sizes. For those, an exception counts as "not allowed".
  */
 export function isAllowed(setup: ModelSetup): boolean {
   const { members } = setup.scenario;
@@ -45,10 +45,10 @@ export function isAllowed(setup: ModelSetup): boolean {
  * else with another size. If there is none, it returns the usual form, which skip-reasons.ts then reports.
  */
 export function selectAllowedSetup(
-  question: CheckRequest,
+  request: CheckRequest,
   build: (members: number) => ModelSetup,
 ): ModelSetup {
-  const sizes = listSizes(question, [usualSize]);
+  const sizes = listSizes(request, [usualSize]);
   for (const size of sizes) {
     const setup = build(size);
     if (isAllowed(setup)) return setup;
@@ -58,7 +58,10 @@ export function selectAllowedSetup(
   return build(sizes[0]!);
 }
 
-/** Rearranges a scenario as the suite does, if the user has named it as a screen does, as in "rejoin-rearranged". */
+/**
+ * Rearranges a scenario as the suite does, if the user has given the name that the output shows,
+ * such as "rejoin-rearranged".
+ */
 export function selectArrangement(setup: ModelSetup, named: unknown): ModelSetup {
   if (typeof named !== "string" || !named.endsWith(rearrangedSuffix)) return setup;
   return listArrangements(setup).find(isAllowed) ?? setup;
@@ -75,7 +78,10 @@ export function listMemberStates(setup: ModelSetup): readonly InitialMemberSpec[
   });
 }
 
-/** Passes the members' states around the cluster, in both directions. For three, those are all orders. */
+/**
+ * Lists the forms of a scenario in which the members' states are rotated, in both directions. For
+ * three members, those are all permutations.
+ */
 function listArrangements(setup: ModelSetup): ModelSetup[] {
   const { name, members } = setup.scenario;
   const states = listMemberStates(setup);
@@ -97,11 +103,14 @@ function listArrangements(setup: ModelSetup): ModelSetup[] {
 /** The number of random initial states by which to judge whether a module allows a size. */
 const probes = 50;
 
-/** Like {@link listSizes}, but without those of which the module allows no cluster, unless that leaves none. */
-export function listAllowedSizes(question: CheckRequest, preferred: readonly number[]): number[] {
-  const sizes = listSizes(question, preferred);
+/**
+ * Like {@link listSizes}, but without the sizes for which the module allows no initial state,
+ * unless that leaves none.
+ */
+export function listAllowedSizes(request: CheckRequest, preferred: readonly number[]): number[] {
+  const sizes = listSizes(request, preferred);
   if (sizes.length === 1) return sizes;
-  const allowed = intersection(sizes, probeSizes(question.variant));
+  const allowed = intersection(sizes, probeSizes(request.variant));
   return allowed.length > 0 ? allowed : sizes;
 }
 
@@ -124,9 +133,9 @@ export function allowsSize(variant: RaftVariant, size: number): boolean {
  * the first that it does allow. The search passes over excluded states, and reports the sizes that it ran.
  */
 export function selectSampledSizes(
-  question: CheckRequest,
+  request: CheckRequest,
   preferred: readonly number[],
 ): readonly number[] {
-  const first = listAllowedSizes(question, preferred)[0]!;
-  return question.options.members === undefined && preferred.includes(first) ? preferred : [first];
+  const first = listAllowedSizes(request, preferred)[0]!;
+  return request.options.members === undefined && preferred.includes(first) ? preferred : [first];
 }

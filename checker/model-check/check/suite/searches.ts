@@ -1,7 +1,13 @@
 /**
- * Defines the searches that suite.ts names. A *search* is a set of executions, such as all those of one
- * scenario, or a million random steps. Each entry here is a function of the question, which returns no
- * search if it does not apply, and several if it has several cases.
+ * Defines the searches that the tables of suite.ts name. A *search* is a set of executions, such as
+ * all those of one scenario, or a million random steps.
+ *
+ * Most entries are a `SearchLister`: a function from the check request to searches. It returns none
+ * if it does not apply, and several if it has several cases. Combinators such as `when` and `upTo`
+ * adapt a lister, as in `when(mayReadStale, builtIn("reads"))`.
+ *
+ * The sections below cover the models, exhaustive searches, proofs, random searches and
+ * simulations.
  */
 
 import { difference, negate, omit, pick, range } from "es-toolkit";
@@ -62,27 +68,27 @@ export interface Search extends Pick<
 > {
   readonly name: SearchName;
   readonly progressOptions?: Task["progressOptions"];
-  /** Why nothing can be asked of this variant here. */
+  /** Why this search cannot run for the variant. */
   readonly skipReason?: SkipReason;
   /** Whether a user's invariant is checked here even if the network exceeds the module's `timing`. */
   readonly mayExceedTiming?: true;
 }
 
-export type SearchLister = (question: CheckRequest) => Search[];
+export type SearchLister = (request: CheckRequest) => Search[];
 
-/** Limits searches to some questions. */
+/** Returns the searches only for the requests to which a condition applies. */
 export const when =
-  (applies: (question: CheckRequest) => boolean, searches: SearchLister): SearchLister =>
-  (question) =>
-    applies(question) ? searches(question) : [];
+  (applies: (request: CheckRequest) => boolean, searches: SearchLister): SearchLister =>
+  (request) =>
+    applies(request) ? searches(request) : [];
 
 export const unless: typeof when = (applies, searches) => when(negate(applies), searches);
 
 /** Makes searches give up at a number of states. */
 export const upTo =
   (maxStates: number, searches: SearchLister): SearchLister =>
-  (question) =>
-    searches(question).map((search) => ({ ...search, maxStates }));
+  (request) =>
+    searches(request).map((search) => ({ ...search, maxStates }));
 
 export const withSkipReason = (
   search: Search,
@@ -93,14 +99,20 @@ export const withSkipReason = (
   skipReason: { kind, reason },
 });
 
-/** The distance between the seeds of two parts of a sample. Nine of them fit between two streams. */
+/**
+ * The distance between the seeds of two parts of a random search. Nine of them fit between two
+ * streams.
+ */
 const partSpacing = 10_007;
 
-/** Splits a sample into independent tasks of equal size, so that several threads can share it. */
+/**
+ * Splits a random search into independent tasks of equal size, so that several threads can share
+ * it.
+ */
 export const inParts =
   (count: number, searches: SearchLister): SearchLister =>
-  (question) =>
-    searches(question).flatMap(({ name, scope, ...search }) => {
+  (request) =>
+    searches(request).flatMap(({ name, scope, ...search }) => {
       const { seed, effort } = scope as SampleScope;
       return range(count).map((i) => ({
         ...search,
@@ -109,13 +121,13 @@ export const inParts =
       }));
     });
 
-/** Repeats searches for the built-in variant that a change extends. */
+/** Repeats searches for the built-in variant that a modified variant extends. */
 export const ofBase =
   (searches: SearchLister): SearchLister =>
-  (question) =>
-    searches(question).map((search) => ({
+  (request) =>
+    searches(request).map((search) => ({
       ...search,
-      setup: { ...search.setup, variant: question.variant.base! },
+      setup: { ...search.setup, variant: request.variant.base! },
       name: { ...search.name, aside: "base", id: `base/${search.name.id}` },
     }));
 
@@ -126,48 +138,55 @@ export const ofBase =
  *
  * @throws UsageError if an option does not fit the scenario, or has no effect in it.
  */
-export function buildAskedSetup(question: CheckRequest, defaults: ModelOptions = {}): ModelSetup {
-  const { variant } = question;
-  const options = { ...defaults, ...pick(question.options, modelOptionNames) };
-  if (isAboutOneScenario(question))
+export function buildAskedSetup(request: CheckRequest, defaults: ModelOptions = {}): ModelSetup {
+  const { variant } = request;
+  const options = { ...defaults, ...pick(request.options, modelOptionNames) };
+  if (isAboutOneScenario(request))
     return selectArrangement(resolveModelOptions(variant, options), options.scenario);
-  return selectAllowedSetup(question, (members) =>
+  return selectAllowedSetup(request, (members) =>
     resolveModelOptions(variant, { ...options, members }),
   );
 }
 
 /** Builds a model of the suite, with the size and the timers that the user has given. */
-export function buildSuiteSetup(question: CheckRequest, defaults: ModelOptions): ModelSetup {
-  const size = pick(question.options, ["members"]);
-  return buildModel(question.variant, { ...defaults, ...size, ...resolveTimers(question) });
+export function buildSuiteSetup(request: CheckRequest, defaults: ModelOptions): ModelSetup {
+  const size = pick(request.options, ["members"]);
+  return buildModel(request.variant, { ...defaults, ...size, ...resolveTimers(request) });
 }
 
-/** The same, but in a form that a module allows. */
+/** Like {@link buildSuiteSetup}, but in a form that the module allows. */
 function buildAllowedSetup(
-  question: CheckRequest,
+  request: CheckRequest,
   defaults: Omit<ModelOptions, "scenario"> & { scenario: ScenarioName },
 ): ModelSetup {
   const { minMembers } = initialStatesByScenario[defaults.scenario];
-  return selectAllowedSetup(question, (members) =>
-    buildSuiteSetup(question, { ...defaults, members: Math.max(members, minMembers) }),
+  return selectAllowedSetup(request, (members) =>
+    buildSuiteSetup(request, { ...defaults, members: Math.max(members, minMembers) }),
   );
 }
 
-/** Scenarios differ in their timers. So if the user sets one, every scenario of the suite gets both. */
-function resolveTimers(question: CheckRequest): ModelOptions {
-  if (!setsTimers(question)) return {};
-  const { electionTick, tickMs } = withTimers(resolveScenario("rejoin"), question.options);
-  if (electionTick < minStableElectionTick && !asksOnlyInvariants(question))
+/**
+ * Returns the user's timers, if any. Scenarios differ in theirs, so if the user sets one timer,
+ * every scenario of the suite gets both.
+ */
+function resolveTimers(request: CheckRequest): ModelOptions {
+  if (!setsTimers(request)) return {};
+  const { electionTick, tickMs } = withTimers(resolveScenario("rejoin"), request.options);
+  if (electionTick < minStableElectionTick && !asksOnlyInvariants(request))
     throw new UsageError(
       `the suite needs an election timeout of at least ${minStableElectionTick} ticks, because etcd itself can livelock with ${electionTick}. To try it, add --scenario rejoin.`,
     );
   return { electionTick, heartbeatInterval: tickMs };
 }
 
-/** No livelock can violate those. */
+/** Tests whether the user has named only invariants, which a livelock cannot violate. */
 function asksOnlyInvariants({ named, customProperties }: CheckRequest): boolean {
-  const ofUser = customProperties.filter(({ kind }) => kind === "user").map(({ name }) => name);
-  return named.length > 0 && named.every((name) => name === "safety" || ofUser.includes(name));
+  const userInvariants = customProperties
+    .filter(({ kind }) => kind === "user")
+    .map(({ name }) => name);
+  return (
+    named.length > 0 && named.every((name) => name === "safety" || userInvariants.includes(name))
+  );
 }
 
 export const setsTimers = ({ options }: CheckRequest): boolean =>
@@ -189,50 +208,56 @@ function searchOf(setup: ModelSetup): Search[] {
   return [{ name, scope: { kind: "scenario" }, setup, maxStates, mayExceedTiming: true }];
 }
 
+/** Shows searches in the line "Other scenarios" instead of in the table. */
 const belowTable = (searches: Search[]): Search[] =>
   searches.map((search) => ({ ...search, name: { ...search.name, aside: "otherScenario" } }));
 
 /** The scenario that the user has named, or else rejoin. */
-export const scenario: SearchLister = (question) => searchOf(buildAskedSetup(question));
+export const scenario: SearchLister = (request) => searchOf(buildAskedSetup(request));
 
-/** The same, with the user's bound on logs. With a delay, safety may have to be proved. */
-export const scenarioForSafety: SearchLister = (question) => {
-  const { maxEntries: maxNewEntries } = question.options;
-  const searches = scenario(question);
+/**
+ * Like {@link scenario}, with the user's `--max-entries`. With a delay, safety may need the proof,
+ * which bounds the logs.
+ */
+export const scenarioForSafety: SearchLister = (request) => {
+  const { maxEntries: maxNewEntries } = request.options;
+  const searches = scenario(request);
   if (maxNewEntries === undefined) return searches;
   return searches.map((search) => ({ ...search, scope: { kind: "scenario", maxNewEntries } }));
 };
 
 /**
- * The same, but within the skew and the delay that a module declares, as one with a lease does.
+ * Like {@link scenario}, but within the skew and the delay that a module declares, as one with a
+ * lease does.
  *
  * @param usualName - The scenario to search if the check is not about one.
  */
 export const scenarioWithinTiming =
   (usualName: string): SearchLister =>
-  (question) => {
-    const name = isAboutOneScenario(question) ? "rejoin" : usualName;
-    const defaults: ModelOptions = { scenario: name, ...findTiming(question) };
+  (request) => {
+    const name = isAboutOneScenario(request) ? "rejoin" : usualName;
+    const defaults: ModelOptions = { scenario: name, ...findTiming(request) };
     // `network` is another way to give the delay.
     const setup = buildAskedSetup(
-      question,
-      question.options.network ? omit(defaults, ["delay"]) : defaults,
+      request,
+      request.options.network ? omit(defaults, ["delay"]) : defaults,
     );
     return name === "rejoin" ? searchOf(setup) : belowTable(searchOf(setup));
   };
 
 /**
- * Some built-in scenarios have a timeout that etcd refuses, to keep the search for safety small. etcd
- * itself can livelock with that, so progress gets one that outlasts a round trip.
+ * Like {@link scenario}, but with a timeout that is longer than a round trip. Some built-in
+ * scenarios have a timeout that etcd refuses, to keep the search for safety small, and etcd itself
+ * can livelock with that.
  */
-export const scenarioForProgress: SearchLister = (question) => {
-  const setup = buildAskedSetup(question);
+export const scenarioForProgress: SearchLister = (request) => {
+  const setup = buildAskedSetup(request);
   const { electionTick, memberOverrides = {} } = setup.scenario;
   const { network } = setup.searchConfig;
   const delay = getMaxMessageDelayTicks(network);
-  const isBuiltIn = scenarioNames.some((name) => name === question.options.scenario);
+  const isBuiltIn = scenarioNames.some((name) => name === request.options.scenario);
   const isChosen =
-    setsTimers(question) ||
+    setsTimers(request) ||
     Object.values(memberOverrides).some((own) => own.electionTick !== undefined);
   if (!isBuiltIn || isChosen || electionTick >= minServerElectionTick) return searchOf(setup);
   if (delay === null || network.skew === "async") return searchOf(setup);
@@ -245,19 +270,19 @@ export const scenarioForProgress: SearchLister = (question) => {
   });
 };
 
-/** Ends the ID of a search from {@link withInstantMessages}. */
+/** The suffix of the ID of a search from {@link withInstantMessages}. */
 export const instantSuffix = "/instant";
 
 /** Removes the delay from a scenario's searches. There are none if its other options are invalid without one. */
 export const withInstantMessages =
   (listSearches: SearchLister): SearchLister =>
-  (question) => {
+  (request) => {
     const options = {
-      ...omit(question.options, ["network", "maxEntries", "fairTimeouts"]),
+      ...omit(request.options, ["network", "maxEntries", "fairTimeouts"]),
       delay: "sync",
     } as const;
     try {
-      return listSearches({ ...question, options }).map(({ name, ...search }) => {
+      return listSearches({ ...request, options }).map(({ name, ...search }) => {
         const where = `${name.where} with zero message delay`;
         return { ...search, name: { ...name, id: name.id + instantSuffix, where } };
       });
@@ -269,22 +294,23 @@ export const withInstantMessages =
 
 export const builtIn =
   (name: ScenarioName): SearchLister =>
-  (question) =>
-    belowTable(searchOf(buildAllowedSetup(question, { scenario: name })));
+  (request) =>
+    belowTable(searchOf(buildAllowedSetup(request, { scenario: name })));
 
 export const shortRejoinName = "rejoin-2-behind";
 
 /**
- * A change may catch up one entry at a time. In rejoin, a write would wait for a thousand of them. So this
- * scenario gives the table of a change its column EventuallyCommitted.
+ * The scenario rejoin, with the follower only 2 entries behind. A module may catch a follower up
+ * one entry at a time, and in rejoin a write would wait for a thousand of them. So a modified
+ * variant gets its result for EventuallyCommitted here.
  */
-export const shortRejoin: SearchLister = (question) =>
-  searchOf(buildAskedSetup(question, { scenario: shortRejoinName }));
+export const shortRejoin: SearchLister = (request) =>
+  searchOf(buildAskedSetup(request, { scenario: shortRejoinName }));
 
-/** The same, as a fallback for rejoin itself. */
-export const shortRejoinFallback: SearchLister = (question) => {
-  const [{ name }] = scenario(question) as [Search];
-  return shortRejoin(question).map((search) => ({ ...search, unlessProved: name.id }));
+/** The short rejoin, as a fallback that runs only if rejoin itself is not decided. */
+export const shortRejoinFallback: SearchLister = (request) => {
+  const [{ name }] = scenario(request) as [Search];
+  return shortRejoin(request).map((search) => ({ ...search, unlessProved: name.id }));
 };
 
 // Proofs
@@ -292,8 +318,8 @@ export const shortRejoinFallback: SearchLister = (question) => {
 export const proofIds = { anyState: "any-state", anyNetwork: "any-network" } as const;
 
 /** Every state, under the largest delay that the proof of a stable leader covers. */
-export const anyState: SearchLister = (question) => {
-  const setup = buildSuiteSetup(question, { scenario: "rejoin" });
+export const anyState: SearchLister = (request) => {
+  const setup = buildSuiteSetup(request, { scenario: "rejoin" });
   const delay = Math.max(0, computeMaxProvedDelay(setup.scenario, 1));
   const searchConfig = overrideSearchConfig(setup.searchConfig, { delay });
   const name = { kind: "anyState", id: proofIds.anyState, where: "from any state" } as const;
@@ -308,41 +334,46 @@ export const anyState: SearchLister = (question) => {
  */
 export const anyNetwork =
   (maxStates?: number): SearchLister =>
-  (question) => {
-    const setup = selectAllowedSetup(question, (members) =>
-      buildEmptyCluster(question, { members }),
-    );
-    const { maxEntries = setup.scenario.members < 7 ? 2 : 1, seed = 1 } = question.options;
-    const electionTicks = selectElectionTicks(question, usualElectionTicks);
-    // A lease's counters multiply the proof's work, and it is then rejected for never running a read.
-    const maxProofStates = maxStates && findTiming(question) ? 0 : maxStates;
+  (request) => {
+    const setup = selectAllowedSetup(request, (members) => buildEmptyCluster(request, { members }));
+    const { maxEntries = setup.scenario.members < 7 ? 2 : 1, seed = 1 } = request.options;
+    const electionTicks = selectElectionTicks(request, usualElectionTicks);
+    // Give up at once for a module with a lease. Its counters multiply the proof's work, and the
+    // proof would then be rejected for never running a read.
+    const maxProofStates = maxStates && findTiming(request) ? 0 : maxStates;
     const size = { maxEntries, ...(maxProofStates !== undefined && { maxProofStates }) };
     const scope = { kind: "anyNetwork", ...size, electionTicks, seed, effort: 1 } as const;
     const name = { kind: "anyNetwork", id: proofIds.anyNetwork, where: "on any network" } as const;
     return [{ name, scope, setup }];
   };
 
-// Samples
+// Random searches
 
 interface Sample extends Pick<Sampling, "loadShare" | "handsOver"> {
   readonly steps: number;
-  /** Samples that differ in this number draw different executions. */
+  /**
+   * Selects the stream of random numbers. Searches with different streams try different executions.
+   */
   readonly stream: number;
-  /** The numbers of members, of which each execution draws one. Repeat one to make it likelier. */
+  /**
+   * The cluster sizes, of which each execution picks one at random. Repeat a size to make it more
+   * likely.
+   */
   readonly sizes?: readonly number[];
 }
 
 /** Random steps with every kind of fault and request, on any network. */
 export const randomFaults =
   (sample: Sample): SearchLister =>
-  (question) => {
-    let setup = buildEmptyCluster(question);
-    // A sample draws power losses only if their budget is not 0, and every other fault regardless.
-    if (mayLoseWrites(question.variant.rules)) {
+  (request) => {
+    let setup = buildEmptyCluster(request);
+    // A random search injects power losses only if their budget is not 0. It injects every other
+    // fault regardless.
+    if (mayLoseWrites(request.variant.rules)) {
       const budgets = { ...setup.scenario.budgets, powerLosses: 1 };
       setup = { ...setup, scenario: { ...setup.scenario, budgets } };
     }
-    const scope = drawSample(question, sample, usualSafetySteps);
+    const scope = createSampleScope(request, sample, usualSafetySteps);
     return [
       { name: nameSample(`random-faults/${sample.stream}`, "under random faults"), scope, setup },
     ];
@@ -351,11 +382,11 @@ export const randomFaults =
 /** Even a correct lease fails on a frozen clock, so these steps keep the `timing` that a module declares. */
 export const timedFaults =
   (sample: Sample): SearchLister =>
-  (question) => {
-    const timing = findTiming(question);
+  (request) => {
+    const timing = findTiming(request);
     if (timing === undefined) return [];
-    const [{ scope, setup }] = randomFaults(sample)(question) as [Search];
-    const electionTicks = selectElectionTicks(question, listTimedElectionTicks(question));
+    const [{ scope, setup }] = randomFaults(sample)(request) as [Search];
+    const electionTicks = selectElectionTicks(request, listTimedElectionTicks(request));
     return [
       {
         name: nameSample(`timed-faults/${sample.stream}`, "under random faults within its timing"),
@@ -368,29 +399,30 @@ export const timedFaults =
 /** Random faults that then stop, after which the cluster must be able to recover. */
 export const faultsThenRecovery =
   (sample: Sample): SearchLister =>
-  (question) => {
+  (request) => {
     const scope = {
-      ...drawSample(question, sample, usualRecoverySteps),
+      ...createSampleScope(request, sample, usualRecoverySteps),
       stopsFaults: true,
     } as const;
     return [
       {
         name: nameSample(`after-faults/${sample.stream}`, "after random faults"),
         scope,
-        setup: buildEmptyCluster(question),
+        setup: buildEmptyCluster(request),
       },
     ];
   };
 
 /**
- * The same in a cluster of one, which a module can tell from a sole voter with other members. If that size is ruled
- * out, its steps go to the others.
+ * Like {@link faultsThenRecovery}, in a cluster of one member. A module can tell that from a single
+ * voter with other members around it. If that size is ruled out, the steps are spent on the usual
+ * sizes.
  */
 export const recoveryOfOne =
   (sample: Sample): SearchLister =>
-  (question) => {
-    const { variant, options } = question;
-    const searches = faultsThenRecovery(sample)(question);
+  (request) => {
+    const { variant, options } = request;
+    const searches = faultsThenRecovery(sample)(request);
     if (options.members !== undefined || !allowsSize(variant, 1)) return searches;
     return searches.map(({ scope, ...search }) => ({
       ...search,
@@ -401,32 +433,32 @@ export const recoveryOfOne =
 /** One run of a built-in scenario, until the follower that it begins with has caught up. */
 export const catchUpIn =
   (scenario: ScenarioName): SearchLister =>
-  (question) => {
-    const setup = buildAllowedSetup(question, { scenario });
+  (request) => {
+    const setup = buildAllowedSetup(request, { scenario });
     const where = `in one run of the scenario ${setup.scenario.name}`;
-    return [runUntilCaughtUp(question, setup, { id: scenario, where })];
+    return [runUntilCaughtUp(request, setup, { id: scenario, where })];
   };
 
-/** The same for any initial state. */
+/** One run from any initial state, until its lagging follower has caught up. */
 export function runUntilCaughtUp(
-  question: CheckRequest,
+  request: CheckRequest,
   setup: ModelSetup,
   { id, where }: Pick<SearchName, "id" | "where">,
 ): Search {
-  const electionTicks = selectElectionTicks(question, [minStableElectionTick]);
-  const scope = { kind: "catchUp", seed: question.options.seed ?? 1, electionTicks } as const;
+  const electionTicks = selectElectionTicks(request, [minStableElectionTick]);
+  const scope = { kind: "catchUp", seed: request.options.seed ?? 1, electionTicks } as const;
   return { name: nameSample(`catch-up/${id}`, where), scope, setup: withAnyNetwork(setup) };
 }
 
 /** Small clusters in unusual initial states: the most promising ones, or all others. */
 export const generatedStarts =
   (part: "first" | "rest", electionTick = minStableElectionTick): SearchLister =>
-  (question) => {
-    const { seed = 1 } = question.options;
-    const sizes = selectSampledSizes(question, [3, 2, 4, 5]);
+  (request) => {
+    const { seed = 1 } = request.options;
+    const sizes = selectSampledSizes(request, [3, 2, 4, 5]);
     const size = sizes.length === 1 && { members: sizes[0]! };
     const scope = { kind: "starts", ...size, part, seed, effort: 1 } as const;
-    const setup = buildSuiteSetup(question, { electionTick });
+    const setup = buildSuiteSetup(request, { electionTick });
     const where = "from generated initial states";
     return [
       { name: { kind: "randomStarts", id: `generated-starts/${part}`, where }, scope, setup },
@@ -441,26 +473,29 @@ const streamSpacing = 100_003;
 /** Short timeouts allow more elections per step, and 10 ticks is etcd's default. */
 const usualElectionTicks = [2, 2, 2, 2, 3, 4, 5, 10];
 
-function drawSample(
-  question: CheckRequest,
+function createSampleScope(
+  request: CheckRequest,
   { steps, stream, ...sample }: Sample,
   usualSteps: number,
 ): SampleScope {
-  const { seed = 1 } = question.options;
+  const { seed = 1 } = request.options;
   const preferredSizes = sample.sizes ?? [3, 3, 3, 4, 5, 5];
-  // The timeouts of the timed sample may reach code that the usual ones do not.
-  const longer = difference(listTimedElectionTicks(question), usualElectionTicks);
+  // Include the timeouts of the timed search, which may reach code that the usual ones do not.
+  const longer = difference(listTimedElectionTicks(request), usualElectionTicks);
   return {
     ...sample,
     kind: "sample",
-    sizes: selectSampledSizes(question, preferredSizes),
+    sizes: selectSampledSizes(request, preferredSizes),
     seed: (seed + streamSpacing * stream) % 2 ** 31,
-    electionTicks: selectElectionTicks(question, [...usualElectionTicks, ...longer]),
+    electionTicks: selectElectionTicks(request, [...usualElectionTicks, ...longer]),
     effort: steps / usualSteps,
   };
 }
 
-/** Skew and delay can each take twice their bound off a lease, so a shorter timeout leaves none. */
+/**
+ * Lists timeouts that are long enough for a module's lease. Skew and delay can each take twice
+ * their bound off a lease, so a shorter timeout leaves none.
+ */
 function listTimedElectionTicks({ variant }: CheckRequest): number[] {
   const timing = findDeclaredTiming(variant.rules);
   if (timing === undefined) return [];
@@ -468,8 +503,8 @@ function listTimedElectionTicks({ variant }: CheckRequest): number[] {
   return [margin + 1, margin + 2, margin + 3, 2 * margin + 1, 10];
 }
 
-function selectElectionTicks(question: CheckRequest, usual: readonly number[]): readonly number[] {
-  const { electionTick } = resolveTimers(question);
+function selectElectionTicks(request: CheckRequest, usual: readonly number[]): readonly number[] {
+  const { electionTick } = resolveTimers(request);
   return electionTick === undefined ? usual : [electionTick];
 }
 
@@ -478,9 +513,9 @@ function findTiming({ variant }: CheckRequest): Pick<NetworkModel, "skew" | "del
   return timing && { skew: timing.skew, delay: timing.delay ?? "async" };
 }
 
-/** Returns the model in which samples and proofs record their counterexamples. */
-const buildEmptyCluster = (question: CheckRequest, defaults: ModelOptions = {}): ModelSetup =>
-  withAnyNetwork(buildSuiteSetup(question, { ...defaults, scenario: "bootstrap" }));
+/** Returns the model in which random searches and proofs record their counterexamples. */
+const buildEmptyCluster = (request: CheckRequest, defaults: ModelOptions = {}): ModelSetup =>
+  withAnyNetwork(buildSuiteSetup(request, { ...defaults, scenario: "bootstrap" }));
 
 /** Returns a model that can repeat any random execution. */
 function withAnyNetwork(setup: ModelSetup): ModelSetup {
@@ -491,23 +526,30 @@ function withAnyNetwork(setup: ModelSetup): ModelSetup {
 
 // Simulation
 
-/** A simulation stores each state of a member once. A cluster that never settles has ever new ones. */
+/**
+ * A simulation stores each state of a member once. It needs a limit, because a cluster that never
+ * settles keeps producing new ones.
+ */
 const maxSimulatedStates = 300_000;
 
-/** Random timeouts and latencies in the user's scenario. A table needs only a part of the usual `size`. */
+/**
+ * Simulates the user's scenario with random timeouts and latencies. `size` is the fraction of the
+ * usual number of runs.
+ */
 export const simulation =
   (size: number): SearchLister =>
-  (question) => [simulationOf(question, buildAskedSetup(question), size)];
+  (request) => [simulationOf(request, buildAskedSetup(request), size)];
 
-export function simulationOf(question: CheckRequest, setup: ModelSetup, size: number): Search {
-  const { latency: latencyMs = defaultLatencyMs, seed = 1, effort = 1 } = question.options;
-  // In a plain check, more effort goes into the search for bugs, which many workers can share.
-  const isPlain = !isAboutOneScenario(question) && question.named.length === 0;
+export function simulationOf(request: CheckRequest, setup: ModelSetup, size: number): Search {
+  const { latency: latencyMs = defaultLatencyMs, seed = 1, effort = 1 } = request.options;
+  // In a default check, `--effort` goes only into the search for bugs, which many workers can
+  // share.
+  const isDefaultCheck = !isAboutOneScenario(request) && request.named.length === 0;
   const scope = {
     kind: "latency",
     latencyMs,
     seed,
-    effort: isPlain ? size : size * effort,
+    effort: isDefaultCheck ? size : size * effort,
   } as const;
   const where = `in a simulation of ${setup.scenario.name}`;
   const name = {
@@ -517,44 +559,45 @@ export function simulationOf(question: CheckRequest, setup: ModelSetup, size: nu
     scenario: setup.scenario.name,
   } as const;
   const search = { name, scope, setup, maxStates: maxSimulatedStates };
-  if (hasProbabilities(setup) && !asksForRequests(question)) return search;
+  if (hasProbabilities(setup) && !asksForRequests(request)) return search;
 
-  const reason = `the model has no probabilities for its faults, requests or network; ${adviseOnSimulation(question, setup)}`;
+  const reason = `the model has no probabilities for its faults, requests or network; ${adviseOnSimulation(request, setup)}`;
   return withSkipReason(search, "undecidable", reason);
 }
 
 /**
- * A change and its base in the same cases, with the same random numbers. Most differences between
- * timers show only while messages are in flight, so a message takes a tenth of etcd's timeout.
+ * Simulates a modified variant and its base in the same cases, with the same random numbers. Most
+ * differences between timers show only while messages are in flight, so a message takes a tenth of
+ * etcd's timeout.
  */
-export const againstBase: SearchLister = (question) => {
-  const electionTick = Math.max(10, ...listTimedElectionTicks(question));
-  const setup = buildEmptyCluster(question, { electionTick, heartbeatInterval: 100 });
+export const againstBase: SearchLister = (request) => {
+  const electionTick = Math.max(10, ...listTimedElectionTicks(request));
+  const setup = buildEmptyCluster(request, { electionTick, heartbeatInterval: 100 });
 
-  const { delay = Infinity } = findDeclaredTiming(question.variant.rules) ?? {};
+  const { delay = Infinity } = findDeclaredTiming(request.variant.rules) ?? {};
   // Any latency can span one tick, so a module's bound of 0 can only be approached.
   const latencyTicks = Math.min(setup.scenario.electionTick / 10, Math.max(0.01, delay / 2));
   const {
     latency = Math.ceil(latencyTicks * setup.scenario.tickMs),
     seed = 1,
     effort = 1,
-  } = question.options;
-  const sizes = selectSampledSizes(question, [3, 2, 5, 4]);
+  } = request.options;
+  const sizes = selectSampledSizes(request, [3, 2, 5, 4]);
   const scope = { kind: "againstBase", sizes, latencyMs: latency, seed, effort } as const;
   const name = {
     kind: "baseComparison",
     id: "base-comparison",
     where: "against its base",
   } as const;
-  if (question.variant.base !== undefined) return [{ name, scope, setup }];
+  if (request.variant.base !== undefined) return [{ name, scope, setup }];
 
-  const reason = `${question.variant.name} is a release, and only a module, a JSON variant or a mutant has a base`;
+  const reason = `${request.variant.name} is a release, and only a module, a JSON variant or a mutant has a base`;
   return [withSkipReason({ name, scope, setup }, "undecidable", reason)];
 };
 
-function adviseOnSimulation(question: CheckRequest, setup: ModelSetup): string {
-  if (asksForRequests(question)) return "leave out the requests";
-  if (!hasFaults(setup) && (question.options.delay ?? "sync") !== "sync")
+function adviseOnSimulation(request: CheckRequest, setup: ModelSetup): string {
+  if (asksForRequests(request)) return "leave out the requests";
+  if (!hasFaults(setup) && (request.options.delay ?? "sync") !== "sync")
     return "use --latency instead of --delay";
   return 'TimeToStableLeader gives the worst case, a scenario file can give each fault a time in its "timeline", and a scenario can begin after the fault, as --scenario leader-down does';
 }
@@ -562,10 +605,13 @@ function adviseOnSimulation(question: CheckRequest, setup: ModelSetup): string {
 const asksForRequests = ({ options }: CheckRequest): boolean =>
   listBudgets("request").some(({ name }) => options[name as keyof typeof options]);
 
-/** A fault may occur at any time, so it has no probability. A simulation simply makes no requests. */
+/**
+ * Tests whether a scenario can be simulated. A fault that may occur at any time has no probability,
+ * so it cannot. Requests are no obstacle: a simulation simply makes none.
+ */
 function hasProbabilities(setup: ModelSetup): boolean {
-  const instant = overrideSearchConfig(defaultSearchConfig, { delay: "sync" });
-  return !hasFaults(setup) && isJsonEqual(setup.searchConfig, instant);
+  const zeroDelayConfig = overrideSearchConfig(defaultSearchConfig, { delay: "sync" });
+  return !hasFaults(setup) && isJsonEqual(setup.searchConfig, zeroDelayConfig);
 }
 
 const hasFaults = ({ scenario }: ModelSetup): boolean =>

@@ -1,10 +1,16 @@
 /**
- * Lists all that a check can run. Each line of a table says where to search (see searches.ts and
- * faults/), for which properties, and how much depends on the answer (see ../policy.ts).
- * Those of a rollout are in ../rollout/rollout-suite.ts.
+ * Lists everything that a check can run. Each line of a table names some searches (see searches.ts
+ * and faults/), the properties to check in them, and how much the results count (see ../policy.ts).
+ * For example:
  *
- * A *change* is a module, a JSON variant or a mutant, and any other variant is a *release*. No violation
- * of a change is excused because its base has it too, so etcd 3.6 must be able to pass every line.
+ *     [memberDown, [stable, commits], required]
+ *
+ * says that a stable leader and a committed write must be decided in every scenario with a member
+ * down. The tables for a rolling upgrade are in ../rollout/rollout-suite.ts.
+ *
+ * A *change* is a module, a JSON variant or a mutant, and any other variant is a *release*. No
+ * violation of a change is excused because its base has it too, so etcd 3.6 must be able to pass
+ * every line.
  */
 
 import { policies, type Policy } from "#checker/model-check/check/policy.ts";
@@ -94,15 +100,18 @@ import {
 import { requestedSimulation } from "./timeline-search.ts";
 
 /** Returns what a check runs, in order, after any searches that the user has asked for. */
-export function selectSuite(question: CheckRequest): readonly SuiteLine[] {
-  if (isAboutOneScenario(question)) return scenarioSuite;
-  if (isRollout(question)) return question.options.quick ? quickRolloutSuite : rolloutSuite;
-  if (question.variant.base === undefined)
-    return [...releaseSuite, ...releaseFallbacks, ...listInvariantLines(question)];
-  return question.options.quick ? quickSuite : changeSuite;
+export function selectSuite(request: CheckRequest): readonly SuiteLine[] {
+  if (isAboutOneScenario(request)) return scenarioSuite;
+  if (isRollout(request)) return request.options.quick ? quickRolloutSuite : rolloutSuite;
+  if (request.variant.base === undefined)
+    return [...releaseSuite, ...releaseFallbacks, ...listInvariantLines(request)];
+  return request.options.quick ? quickSuite : changeSuite;
 }
 
-/** A user's invariant gets the same searches on a release as on a change. */
+/**
+ * Returns the lines that test a user's invariant on a release. They are the same searches that it
+ * gets on a change.
+ */
 function listInvariantLines({ customProperties }: CheckRequest): SuiteLine[] {
   if (!customProperties.some(({ kind }) => kind === "user")) return [];
   return changeSuite
@@ -112,8 +121,8 @@ function listInvariantLines({ customProperties }: CheckRequest): SuiteLine[] {
 
 const { main, extra, baseline, required, attempt, advice, refuter, shortcut } = policies;
 
-// A proof that fails is a hint of a bug, so further searches then look for it. Some of them ask more than
-// the proof shows. A check that leaves them out claims nothing about that.
+// A proof that fails hints at a bug, so further searches, its fallbacks, then look for one. Some of
+// them check more than the proof shows. If they are skipped, the check claims nothing about that.
 const unlessLive = (policy: Policy): Policy => ({ ...policy, unlessProved: proofIds.anyState });
 const unlessSafe = (policy: Policy): Policy => ({ ...policy, unlessProved: proofIds.anyNetwork });
 
@@ -128,52 +137,61 @@ const checksQuorum = ({ variant }: CheckRequest) => variant.rules.checkQuorum;
 const isJointModule = ({ variant: { rules } }: CheckRequest) =>
   rules.module !== undefined && allowsJointChanges(rules);
 
-/** A sample seldom finds the stale reads that the model has on purpose, such as those of etcd#20418. */
+/**
+ * Random searches seldom find the stale reads that the model reproduces on purpose, such as those
+ * of etcd#20418. So these variants get an exhaustive search.
+ */
 const mayReadStale = ({ variant: { rules } }: CheckRequest) =>
   rules.earlyRead === "answered" ||
   rules.repeatedRead === "sameId" ||
   rules.readOnly === "leaseBased";
 
 /** Of two members, the leader cannot commit, and thus compact, entries that the other lacks. */
-const maySendSnapshot = (question: CheckRequest) =>
-  supports(question.variant.rules, "snapshots") && listAllowedSizes(question, [usualSize])[0] !== 2;
+const maySendSnapshot = (request: CheckRequest) =>
+  supports(request.variant.rules, "snapshots") && listAllowedSizes(request, [usualSize])[0] !== 2;
 
 /** No proof covers power losses, so a release that can lose writes needs searches for them. */
 const losesWrites = ({ variant }: CheckRequest) => mayLoseWrites(variant.rules);
 
 /** Without PreVote, the terms of the scenario power-loss grow without end. */
-const powerLoss: SearchLister = (question) => {
-  const searches = builtIn("power-loss")(question);
-  if (question.variant.rules.preVote) return searches;
+const powerLoss: SearchLister = (request) => {
+  const searches = builtIn("power-loss")(request);
+  if (request.variant.rules.preVote) return searches;
   const reason = "its search never ends without PreVote";
   return searches.map((search) => withSkipReason(search, "notPromised", reason));
 };
 
-/** No proof covers a client's write, and with a delay its exact search seldom ends. */
-function hasUnaskedWrite(question: CheckRequest): boolean {
-  const { scenario, searchConfig } = buildAskedSetup(question);
-  const hasOwnList = question.named.length > 0 || scenario.properties !== undefined;
+/**
+ * Tests whether EventuallyCommitted is only attempted, since the user has not asked for it and
+ * there is a delay. No proof covers a client's write, and with a delay its exhaustive search seldom
+ * ends.
+ */
+function hasUnaskedWrite(request: CheckRequest): boolean {
+  const { scenario, searchConfig } = buildAskedSetup(request);
+  const hasOwnList = request.named.length > 0 || scenario.properties !== undefined;
   return !hasOwnList && searchConfig.network.delay !== "sync";
 }
 
 const isRollout = ({ variant }: CheckRequest) => variant.rollout !== undefined;
 
-const isReleaseOfFive = (question: CheckRequest) =>
-  question.variant.base === undefined && !isRollout(question) && question.options.members === 5;
+const isReleaseOfFive = (request: CheckRequest) =>
+  request.variant.base === undefined && !isRollout(request) && request.options.members === 5;
 
 // The sizes of the searches
 
 /** A table shows only the mean and one percentile, for which a quarter of the usual runs is enough. */
 const shortSimulation = simulation(1 / 4);
 
-// With more than three members, the search for safety is slow, so the news of a livelock does not wait for it.
+// With more than three members, the search for safety is slow. It then runs later, so that a
+// livelock is reported without waiting for it.
 const smallRejoin = unless(hasLargeCluster, scenario);
 const largeRejoin = when(hasLargeCluster, scenario);
 const catchUpBySnapshot = catchUpIn("rejoin-far-behind");
 
 /**
- * A change may cross the 1,034 entries that the follower lacks in rejoin one by one, which no search can follow.
- * So for a change that search is an attempt, like a proof, and its fallback is a short lag, which must be decided.
+ * In rejoin, the follower lacks 1,034 entries. A change may send them one by one, which no search
+ * can follow. So for a change, that search is only an attempt. Its fallback has a short lag, and
+ * must be decided.
  */
 const smallRejoinAttempt = upTo(200_000, smallRejoin);
 const smallShortRejoin = unless(hasLargeCluster, shortRejoin);
@@ -182,11 +200,14 @@ const largeShortRejoin = when(hasLargeCluster, shortRejoin);
 // These give up at a number of states.
 const shortSearch = upTo(200_000, scenario);
 const shortWriteSearch = upTo(40_000, scenarioForProgress);
-/** What a check finds without a delay, it must not miss with one. */
+/** Repeats the search for a write with zero delay, so that adding a delay cannot hide a violation. */
 const instantWriteSearch = withInstantMessages(upTo(200_000, scenarioForProgress));
-/** For five members of a release, the proof needs 40,000 states, and less time than the samples that it subsumes. */
-const shortProof: SearchLister = (question) =>
-  anyNetwork(isReleaseOfFive(question) ? 60_000 : 1500)(question);
+/**
+ * For five members of a release, the proof needs 40,000 states, and less time than the random
+ * searches that it replaces.
+ */
+const shortProof: SearchLister = (request) =>
+  anyNetwork(isReleaseOfFive(request) ? 60_000 : 1500)(request);
 
 // The tables. test/golden/suite-of-*.txt lists the tasks that they give.
 
@@ -198,7 +219,9 @@ const scenarioSuite: readonly SuiteLine[] = [
   [shortSimulation,                            [time],                    extra],
 ];
 
-/** The default check of a release. Its two proofs say most, so its samples are short. */
+/**
+ * The default check of a release. The two proofs cover the most, so the random searches are short.
+ */
 // prettier-ignore
 const releaseSuite: readonly SuiteLine[] = [
   [shortSample,                                [safety, reads],           attempt],
@@ -218,7 +241,10 @@ const releaseSuite: readonly SuiteLine[] = [
   [when(losesWrites, powerLoss),               [safety],                  required],
 ];
 
-/** The rest of that check. etcd 3.6 passes both proofs, so it runs none of these. */
+/**
+ * The searches that run for a release if one of those proofs fails. etcd 3.6 passes both, so it
+ * runs none of these.
+ */
 // prettier-ignore
 const releaseFallbacks: readonly SuiteLine[] = [
   [memberDown,                                 [stable, commits],         unlessLive(required)],
@@ -245,7 +271,8 @@ const releaseFallbacks: readonly SuiteLine[] = [
 // prettier-ignore
 const quickSuite: readonly SuiteLine[] = [
   [shortSample,                                      [safety, reads, own],      attempt],
-  // For a module in a large cluster, rejoin can take minutes, and must not hold back what this finds at once.
+  // For a module in a large cluster, rejoin can take minutes. So run this first, since it finds its
+  // bugs at once.
   [when(hasLargeCluster, shortRecovery),             [recovers, stable, own],   attempt],
   [smallRejoinAttempt,                               [safety, stable, rounds],  extra],
   [largeRejoin,                                      [stable, rounds],          attempt],
@@ -292,7 +319,8 @@ const changeSuite: readonly SuiteLine[] = [
   [tiedVotes,                                        [stable, own],             attempt],
   [when(keepsLeader, followerReturns),               ["StepDowns:0", own],      attempt],
   [unless(keepsLeader, followerDisrupts),            [stable, own],             attempt],
-  // The proof covers only three members, so most of the sample always runs.
+  // The proof covers only three members, so most of the long random search runs even if it
+  // succeeds.
   [shortProof,                                       [safety],                  attempt],
   [longSampleStart,                                  [safety, reads, own],      attempt],
   [longTimedSample,                                  [reads, own],              attempt],
@@ -304,7 +332,10 @@ const changeSuite: readonly SuiteLine[] = [
   [longSampleRest,                                   [safety, reads, own],      unlessSafe(attempt)],
 ];
 
-/** The proofs that subsume fallbacks. A check that `--property` has narrowed runs them for that alone. */
+/**
+ * The proofs that have fallbacks, by ID. A check with `--property` runs them just to be able to
+ * skip those.
+ */
 // prettier-ignore
 export const subsumingProofs: Readonly<Record<string, SuiteLine>> = {
   [proofIds.anyNetwork]: [shortProof, [safety], shortcut],
@@ -314,17 +345,20 @@ export const subsumingProofs: Readonly<Record<string, SuiteLine>> = {
 // What the user asks for
 
 /** A check of one scenario asks for these, unless the user or the scenario names others. */
-export const listScenarioProperties = (question: CheckRequest): string[] =>
-  hasUnaskedWrite(question) ? [safety, stable, rounds] : [safety, stable, rounds, commits];
+export const listScenarioProperties = (request: CheckRequest): string[] =>
+  hasUnaskedWrite(request) ? [safety, stable, rounds] : [safety, stable, rounds, commits];
 
-export const selectDeciders = (question: CheckRequest): readonly Decider[] =>
-  isRollout(question) ? rolloutDeciders : deciders;
+export const selectDeciders = (request: CheckRequest): readonly Decider[] =>
+  isRollout(request) ? rolloutDeciders : deciders;
 
-/** As in the suite, a change gets a short lag where the long one is too large. The user's own limit must not do that. */
-const mayShortenLag = (question: CheckRequest): boolean =>
-  question.variant.base !== undefined &&
-  !isAboutOneScenario(question) &&
-  question.options.maxStates === undefined;
+/**
+ * Tests whether a change may fall back on a short lag if the long one is too large, as in the
+ * suite. The user's own --max-states must not trigger that.
+ */
+const mayShortenLag = (request: CheckRequest): boolean =>
+  request.variant.base !== undefined &&
+  !isAboutOneScenario(request) &&
+  request.options.maxStates === undefined;
 
 const ofProgress = ["counter", "transfer", "progress", "eventually"] as const;
 

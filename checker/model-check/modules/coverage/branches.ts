@@ -117,9 +117,15 @@ export function addUnusedFunctions(
 ): Node[] {
   const unreachable = [...skipped];
   const isNewlyUnreachable = ({ code, uses }: NamedFunction): boolean =>
-    !unreachable.includes(code) && uses.length > 0 && uses.every(({ node }) => liesInside(node, unreachable));
+    !unreachable.includes(code) &&
+    uses.length > 0 &&
+    uses.every(({ node }) => liesInside(node, unreachable));
 
-  for (let next = functions.find(isNewlyUnreachable); next; next = functions.find(isNewlyUnreachable))
+  for (
+    let next = functions.find(isNewlyUnreachable);
+    next;
+    next = functions.find(isNewlyUnreachable)
+  )
     unreachable.push(next.code);
   return unreachable;
 }

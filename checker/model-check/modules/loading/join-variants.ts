@@ -76,7 +76,10 @@ export function joinVariants(
   { from, to }: Rollout,
   load: (variant: RaftVariant) => Module | null,
 ): Module {
-  const adapters = { old: new VersionAdapter("old", from, load(from), to), new: new VersionAdapter("new", to, load(to), to) };
+  const adapters = {
+    old: new VersionAdapter("old", from, load(from), to),
+    new: new VersionAdapter("new", to, load(to), to),
+  };
   const modules = [adapters.old.module, adapters.new.module];
   // These become the declared `own`, which a node omits to keep its state small. Only an old member
   // can match them, so the old variant's values take precedence.
@@ -91,7 +94,8 @@ export function joinVariants(
   };
   // A counterexample compares each member with the base of its own variant. A built-in release has
   // no base.
-  const base = adapters.old.steps.base || adapters.new.steps.base ? joinSteps(adapters, "base") : null;
+  const base =
+    adapters.old.steps.base || adapters.new.steps.base ? joinSteps(adapters, "base") : null;
 
   const constants = joinConstants(modules.flatMap((module) => module.constants ?? []));
   const branches = createCheckedVariantTransitions({
@@ -154,7 +158,10 @@ const selectVersion = (node: NodeState, input: InputWithoutTimeoutDraws): Versio
  * upgrade.
  */
 function joinSteps(adapters: Record<Version, VersionAdapter>, form: StepForm): Step {
-  const survivingFields = intersection(adapters.old.module.durable ?? [], adapters.new.module.durable ?? []);
+  const survivingFields = intersection(
+    adapters.old.module.durable ?? [],
+    adapters.new.module.durable ?? [],
+  );
   return (node, input, rules) => {
     if (input.kind !== "restart" || !input.upgrades)
       return adapters[versionOf(node)].step(form, node, input, rules);

@@ -29,7 +29,8 @@ export function ensureJoined(
 ): CompiledModule {
   const parts = [rollout.from, rollout.to].map(ensureLoaded);
   const registered = findCompiledModule(hash);
-  if (registered && joinedModules.get(registered)!.every((part, i) => part === parts[i])) return registered;
+  if (registered && joinedModules.get(registered)!.every((part, i) => part === parts[i]))
+    return registered;
 
   const joined = joinVariants(name, rollout, ensureLoaded);
   const module = { ...joined, statements: [], unusedProperties: [], file: name, script: null };

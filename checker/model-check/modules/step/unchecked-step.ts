@@ -48,7 +48,9 @@ export function createVariantSteps(
     try {
       const result = module.step(node, input, rules, base);
       const baseResult = last?.node === node ? last.result : null;
-      return baseResult !== null && result === baseResult ? result : completeResult(node, result, baseResult);
+      return baseResult !== null && result === baseResult
+        ? result
+        : completeResult(node, result, baseResult);
     } catch {
       return checked(before, input, rules);
     }
@@ -76,7 +78,9 @@ function completeResult(
     return { node: before, sent: [], events, drawn: 0, error, panic: toPlainLine(panic) };
 
   const node =
-    baseResult !== null && result.node === baseResult.node ? result.node : normalizeNode(result.node, before);
+    baseResult !== null && result.node === baseResult.node
+      ? result.node
+      : normalizeNode(result.node, before);
   const sent = [...result.sent];
   if (!readStates) return { node, sent, events, drawn: 0, error, panic };
   return { node, sent, events, drawn: 0, error, panic, readStates };

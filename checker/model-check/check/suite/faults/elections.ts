@@ -1,4 +1,7 @@
-/** The everyday faults after which a leader must be elected: members stay down, or votes are split. */
+/**
+ * Defines the suite's small scenarios in which a leader must be elected: members stay down, votes
+ * are split, or a voter is far behind. fault.ts turns each definition into a search.
+ */
 
 import { without } from "es-toolkit";
 
@@ -34,7 +37,10 @@ export const memberDown = forEachTarget(first, (target, members) =>
   })),
 );
 
-/** Messages take time, so the survivors can campaign at once. */
+/**
+ * The same outage, but messages take time, so the survivors can campaign at once and split the
+ * vote.
+ */
 export const splitVotes = forEachTarget(third, (target, members) =>
   defineOutage(target, members, (down) => ({
     id: `split-votes/${target}`,
@@ -48,51 +54,63 @@ export const splitVotes = forEachTarget(third, (target, members) =>
 export const laggingVoterId = "lagging-voter";
 
 /**
- * An election needs the vote of a member that is as far behind as in rejoin. etcd has 500 states there, or 13,000
- * with four or five members. The limit is for modules that cross the lag entry by entry once they have a leader.
+ * An election needs the vote of a member that is as far behind as in rejoin. etcd has 500 states
+ * there, or 13,000 with four or five members. The limit is for modules that then catch the member
+ * up one entry at a time.
  */
-export const laggingVoter: SearchLister = (question) =>
-  searchLaggingVoter(question).map((search) => ({
+export const laggingVoter: SearchLister = (request) =>
+  searchLaggingVoter(request).map((search) => ({
     ...search,
     scope: { kind: "scenario", isBrief: true },
     maxStates: search.setup.scenario.members > usualSize ? 15_000 : 3000,
-    // Such a module can also defeat the renumbering of indexes, which says nothing about its elections.
+    // Such a module can also defeat the normalization of indexes, which says nothing about its
+    // elections.
     tolerates: ["notNormalized", "spuriousPath", "timelessCycle"],
   }));
 
-/** If that search gives up, one run must elect a leader there and catch up. That works in a cluster of any size. */
-export const laggingVoterRun: SearchLister = (question) =>
-  searchLaggingVoter(question)
+/**
+ * The fallback if that search gives up: a single run must elect a leader and catch the member up.
+ * That works in a cluster of any size.
+ */
+export const laggingVoterRun: SearchLister = (request) =>
+  searchLaggingVoter(request)
     .filter(({ skipReason }) => skipReason === undefined)
     .map(({ name, setup }) => ({
-      ...runUntilCaughtUp(question, setup, name),
+      ...runUntilCaughtUp(request, setup, name),
       unlessProved: name.id,
     }));
 
-const searchLaggingVoter: SearchLister = (question) =>
-  searchFirstAllowed(question, [usualSize], (members) => {
+const searchLaggingVoter: SearchLister = (request) =>
+  searchFirstAllowed(request, [usualSize], (members) => {
     if (members.length < usualSize) return null;
     return defineOutage(third, members, (down) => ({
       id: laggingVoterId,
       where: `if ${describeOutage(down)} and a follower is far behind`,
       starts: without(members, ...down)
         .toReversed()
-        .map((laggard) => createLaggingVoter(laggard, down, members)),
+        .map((laggingFollower) => createLaggingVoter(laggingFollower, down, members)),
       isLarge: true,
     }));
   }).map(excuseExclusion);
 
-function createLaggingVoter(laggard: string, down: MemberNames, members: MemberNames): Scenario {
+function createLaggingVoter(
+  laggingFollower: string,
+  down: MemberNames,
+  members: MemberNames,
+): Scenario {
   const last = 1035;
   const upToDate = { log: [{ term: 1, last }], commit: last };
-  const description = `The leader has crashed while ${laggard} is far behind: ${describeOutage(down)}.`;
+  const description = `The leader has crashed while ${laggingFollower} is far behind: ${describeOutage(down)}.`;
   return createScenario({ name: "lagging-voter", description }, members, (name) => {
     if (down.includes(name)) return { ...upToDate, condition: "down" };
-    return { ...(name !== laggard && upToDate), lead: down[0]! };
+    return { ...(name !== laggingFollower && upToDate), lead: down[0]! };
   });
 }
 
-/** Only a majority keeps running, because each further member multiplies the states. The target comes first. */
+/**
+ * Defines a fault in which the target is down, along with as many others as leave a bare majority.
+ * Each further running member would multiply the states.
+ */
 function defineOutage(
   target: string,
   members: MemberNames,
@@ -106,7 +124,10 @@ function defineOutage(
 const describeOutage = (down: MemberNames): string =>
   `${formatList(down)} ${down.length === 1 ? "stays" : "stay"} down`;
 
-/** The survivors still follow the target or, if it cannot have been the leader, know of none. */
+/**
+ * Returns two initial states. In the first, the target was the leader. The second, without a known
+ * leader, is for a module that never lets the target lead.
+ */
 function listOutages(name: string, down: MemberNames, members: MemberNames): Scenario[] {
   function create(role: string, survivor: { lead?: string }): Scenario {
     const description = `A ${role} has crashed: ${describeOutage(down)}.`;
@@ -117,13 +138,16 @@ function listOutages(name: string, down: MemberNames, members: MemberNames): Sce
   return [create("leader", { lead: down[0]! }), create("member", {})];
 }
 
-/** A sample for safety restarts a member at once, so a user's invariant could miss the states with a majority down. */
-export const anyCrashes = upTo(20_000, (question) => {
-  const members = listDefaultNames(listAllowedSizes(question, [usualSize])[0]);
+/**
+ * Any members may crash and stay down. The random searches for safety restart a member at once, so
+ * they could miss a user's invariant that fails while a majority is down.
+ */
+export const anyCrashes = upTo(20_000, (request) => {
+  const members = listDefaultNames(listAllowedSizes(request, [usualSize])[0]);
   const starts = members.map((leader) => createCrashes(leader, members));
   const fault = { id: "any-crashes", where: "if any members crash", starts, isLarge: true };
-  // No liveness is asked here, so no quorum need survive.
-  return [searchIfAllowed(fault, question)];
+  // Liveness is not checked here, so no quorum has to survive.
+  return [searchIfAllowed(fault, request)];
 });
 
 function createCrashes(leader: string, members: MemberNames): Scenario {
@@ -136,10 +160,13 @@ function createCrashes(leader: string, members: MemberNames): Scenario {
   );
 }
 
-/** A design may need every member, or react only to a tie of all votes. Two members are the cheapest tie. */
-export const tiedVotes: SearchLister = (question) => {
+/**
+ * All members run, and may tie their votes. A design may need every member, or react only to such a
+ * tie. Two members are the cheapest way to get one.
+ */
+export const tiedVotes: SearchLister = (request) => {
   const description = "The members have equal logs, and no leader.";
-  return searchFirstAllowed(question, [2, 3], (members) => ({
+  return searchFirstAllowed(request, [2, 3], (members) => ({
     id: "tied-votes",
     where: "if all members run and messages are late",
     starts: [createScenario({ name: "tied-votes", description }, members, () => ({}))],

@@ -1,10 +1,12 @@
 /**
- * Turns an *everyday fault* into a search. That is a small scenario which every cluster meets sooner or later, such
- * as a member that stays down. The other files of this folder define them. A change must survive each, as etcd does.
+ * Turns a *common-fault scenario* into a search. That is a small scenario which every cluster meets
+ * sooner or later, such as a member that stays down. The other files of this folder define them,
+ * and reports call them "everydayFault". A modified variant must survive each, as etcd does.
  *
- * Most have three members. A module can treat those differently, so a fault that has a target strikes each
- * of them. With `--members`, all have that size instead, and the targets are still the first three members.
- * A module that rules out the usual size gets another (see ../allowed-clusters.ts).
+ * Most have three members. A module can treat those differently, so a fault with a target is
+ * injected into each of them in turn. With `--members`, every scenario has that size, and the
+ * targets are still the first three members. A module that rules out the usual size gets another
+ * (see ../allowed-clusters.ts).
  */
 
 import { compact, pick, union } from "es-toolkit";
@@ -36,11 +38,16 @@ import type { ScenarioFile, ScenarioFileMember } from "#traces/format/input-file
 export interface Fault {
   readonly id: string;
   readonly where: string;
-  /** The first of these that the module allows is searched. A witness, for example, never leads. */
+  /**
+   * The possible initial states. The first that the module allows is searched, since a witness, for
+   * example, never leads.
+   */
   readonly starts: readonly Scenario[];
-  /** Whether the module must allow all of them. */
+  /** Whether the module must allow every one of `starts`. */
   readonly needsAllStarts?: true;
-  /** Takes its place if a design's quorums need more members than it leaves running. */
+  /**
+   * The fault to use instead if a design's quorums need more members than this one leaves running.
+   */
   readonly milder?: Fault;
   readonly delay?: number;
   /** Whether it may stop a member that a quorum needs, because that comes back before any time passes. */
@@ -56,19 +63,22 @@ export const listDefaultNames = (size = usualSize): MemberNames =>
   defaultMemberIdentities(size).map(({ name }) => name);
 export const [first, second, third] = listDefaultNames() as [string, string, string];
 
-/** With more than three members, a search of an everyday fault may be too large to finish. */
+/**
+ * Tests whether the user has asked for more than three members, with which these searches may be
+ * too large to finish.
+ */
 export const hasLargeCluster = ({ options: { members = usualSize } }: CheckRequest): boolean =>
   members > usualSize;
 
 /** Returns one search for each target. The likeliest to show a bug comes first. */
 export function forEachTarget(
   likeliest: string,
-  define: (target: string, members: MemberNames, question: CheckRequest) => Fault,
+  define: (target: string, members: MemberNames, request: CheckRequest) => Fault,
 ): SearchLister {
-  return (question) =>
+  return (request) =>
     union([likeliest], listDefaultNames()).flatMap((target) =>
-      searchFirstAllowed(question, [usualSize], (members) =>
-        members.includes(target) ? define(target, members, question) : null,
+      searchFirstAllowed(request, [usualSize], (members) =>
+        members.includes(target) ? define(target, members, request) : null,
       ),
     );
 }
@@ -76,13 +86,13 @@ export function forEachTarget(
 /** Most bugs show with any target, so the suite tries the likeliest early, and the others late. */
 export const firstTarget =
   (searches: SearchLister): SearchLister =>
-  (question) =>
-    searches(question).slice(0, 1);
+  (request) =>
+    searches(request).slice(0, 1);
 
 export const otherTargets =
   (searches: SearchLister): SearchLister =>
-  (question) =>
-    searches(question).slice(1);
+  (request) =>
+    searches(request).slice(1);
 
 // From a fault to its search
 
@@ -106,31 +116,36 @@ export function createScenario(
 export const maxFaultStates = 200_000;
 
 /**
- * Returns the search with the first size at which it can run. A size beyond the `preferred` ones is tried only
- * if the module rules those out, and not if it merely promises nothing there.
+ * Returns the search for the first cluster size at which it can run. A size beyond the `preferred`
+ * ones is tried only if the module excludes those initial states, and not if it merely guarantees
+ * nothing in them.
  *
- * @param define - Returns null if the cluster lacks the target. If every cluster does, there is no search.
+ * @param define - Returns the fault for a cluster, or null if the cluster lacks the target. If
+ *   every cluster does, there is no search.
  */
 export function searchFirstAllowed(
-  question: CheckRequest,
+  request: CheckRequest,
   preferred: readonly number[],
   define: (members: MemberNames) => Fault | null,
 ): Search[] {
   const blocked: Search[] = [];
   const findEvaded = () => blocked.find(({ skipReason }) => skipReason!.kind === "evaded");
-  for (const size of listAllowedSizes(question, preferred)) {
+  for (const size of listAllowedSizes(request, preferred)) {
     if (blocked.length > 0 && !preferred.includes(size) && findEvaded() === undefined) break;
     const fault = define(listDefaultNames(size));
     if (fault === null) continue;
 
-    const search = toSearch(fault, question);
+    const search = toSearch(fault, request);
     if (search.skipReason === undefined) return [search];
     blocked.push(search);
   }
   return compact([findEvaded() ?? blocked[0]]);
 }
 
-/** Not every design can get into such a state. With a witness, for example, few members ever lead. */
+/**
+ * Lets a check pass although the module excludes all initial states of a search. Use it for states
+ * that not every design can reach. With a witness, for example, few members ever lead.
+ */
 export const excuseExclusion = (search: Search): Search =>
   search.skipReason?.kind === "evaded"
     ? withSkipReason(search, "notPromised", excludesStart)
@@ -138,32 +153,39 @@ export const excuseExclusion = (search: Search): Search =>
 
 const excludesTarget = "any member may be the target, but the module excludes some as leaders";
 
-const nameFault = ({ id, where, isLarge }: Fault, setup: ModelSetup): Search => ({
+const createFaultSearch = ({ id, where, isLarge }: Fault, setup: ModelSetup): Search => ({
   name: { kind: "everydayFault", id, where },
   scope: { kind: "scenario", isLarge },
   setup,
   maxStates: maxFaultStates,
-  // A module may refuse a change that the suite has made up. It is then requested forever, while no time passes.
+  // A module may refuse a membership change that the suite has made up. The change is then
+  // requested forever while no time passes, which is not a livelock.
   ...(setup.scenario.steps && { tolerates: ["timelessCycle"] }),
 });
 
-/** Returns the search of the first start that the module allows. If it allows none, the screen says so. */
-export function searchIfAllowed(fault: Fault, question: CheckRequest): Search {
-  const setups = buildSetups(fault, question);
+/**
+ * Returns the search of the first initial state that the module allows. If it allows none, the
+ * search is skipped, and the check can still pass.
+ */
+export function searchIfAllowed(fault: Fault, request: CheckRequest): Search {
+  const setups = buildSetups(fault, request);
   const setup = setups.find(isAllowed);
-  if (setup !== undefined) return nameFault(fault, setup);
-  return withSkipReason(nameFault(fault, setups[0]!), "notPromised", excludesStart);
+  if (setup !== undefined) return createFaultSearch(fault, setup);
+  return withSkipReason(createFaultSearch(fault, setups[0]!), "notPromised", excludesStart);
 }
 
-export function toSearch(fault: Fault, question: CheckRequest): Search {
+/**
+ * Returns the search of a fault. If it cannot run for this variant, the search has a `skipReason`.
+ */
+export function toSearch(fault: Fault, request: CheckRequest): Search {
   const { delay = 0 } = fault;
-  const setups = buildSetups(fault, question);
+  const setups = buildSetups(fault, request);
   const canRecover = (each: ModelSetup) => fault.mayStopQuorum || keepsQuorums(each);
   const setup = setups.find((each) => isAllowed(each) && canRecover(each)) ?? setups[0]!;
-  const search = nameFault(fault, setup);
+  const search = createFaultSearch(fault, setup);
 
   if (!canRecover(setup)) {
-    if (fault.milder !== undefined) return toSearch(fault.milder, question);
+    if (fault.milder !== undefined) return toSearch(fault.milder, request);
     return withSkipReason(search, "notPromised", "a quorum needs the member that fails");
   }
   if (delay > computeMaxCoveredDelay(setup.scenario.electionTick, 1))
@@ -174,26 +196,28 @@ export function toSearch(fault: Fault, question: CheckRequest): Search {
   return search;
 }
 
-/** Returns a model for each start, with the user's timers if there are any. */
-function buildSetups({ starts, delay }: Fault, question: CheckRequest): ModelSetup[] {
+/** Returns a model for each initial state, with the user's timers if there are any. */
+function buildSetups({ starts, delay }: Fault, request: CheckRequest): ModelSetup[] {
   return starts.map((start) => {
     const timers = { electionTick: start.electionTick, heartbeatInterval: start.tickMs };
-    const usual = buildSuiteSetup(question, { ...timers, delay: delay ?? "sync" });
+    const usual = buildSuiteSetup(request, { ...timers, delay: delay ?? "sync" });
     const targets = resizeTargets(start.targets, start.members);
-    // In a rollout, a fault strikes every mixture.
-    const mixtures = question.variant.rollout && { upgrades: start.upgrades ?? "atAnyTime" };
+    // In a rolling upgrade, members may be upgraded at any time, so that the fault meets every mix
+    // of versions.
+    const upgradeRule = request.variant.rollout && { upgrades: start.upgrades ?? "atAnyTime" };
     const ticks = pick(usual.scenario, ["electionTick", "tickMs"]);
-    return { ...usual, scenario: { ...start, targets, ...ticks, ...mixtures } };
+    return { ...usual, scenario: { ...start, targets, ...ticks, ...upgradeRule } };
   });
 }
 
 /** Tests whether a majority and a design's own quorums are still running without the member that fails. */
 function keepsQuorums(setup: ModelSetup): boolean {
   const { variant, scenario } = setup;
-  const cutOff = scenario.budgets.partitions + scenario.budgets.crashes > 0 ? scenario.targets : [];
+  const failing =
+    scenario.budgets.partitions + scenario.budgets.crashes > 0 ? scenario.targets : [];
   const members = listInitialMembers(setup);
   // A rolling restart stops every member, but only one at a time.
-  const outages = isRollingRestart(scenario) ? cutOff.map((id) => [id]) : [cutOff];
+  const outages = isRollingRestart(scenario) ? failing.map((id) => [id]) : [failing];
   return outages.every((down) => {
     const survivors = members.map((member) =>
       down.includes(member.node.id) ? { ...member, up: false } : member,

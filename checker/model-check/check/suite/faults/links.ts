@@ -1,4 +1,11 @@
-/** The everyday faults of the network: a follower is cut off and returns, or links fail in one direction. */
+/**
+ * Defines the suite's small scenarios with a network fault:
+ *
+ * - A follower is partitioned and returns. With PreVote and the leader's lease, it must not depose
+ *   the leader.
+ * - Links fail in one direction, so that the leader hears only a minority. With CheckQuorum, it
+ *   must step down.
+ */
 
 import { difference, without } from "es-toolkit";
 
@@ -17,9 +24,12 @@ import {
   type MemberNames,
 } from "./fault.ts";
 
-// A follower is cut off or restarts, and returns
+// A follower is partitioned or restarts, and returns
 
-/** A module may hand the leadership to the target first, and a leader that is cut off is rightly deposed. */
+/**
+ * For a module, the fault spares leaders. It may transfer the leadership to the target first, and a
+ * partitioned leader is rightly deposed.
+ */
 export const followerReturns = forEachTarget(second, (target, members, { variant }) => ({
   id: `follower-returns/${target}`,
   where: `if the follower ${target} drops out and returns`,
@@ -29,7 +39,10 @@ export const followerReturns = forEachTarget(second, (target, members, { variant
   isLarge: true,
 }));
 
-/** Without PreVote, elections follow the return, so only a smaller model can be searched to the end. */
+/**
+ * The same without PreVote. Elections then follow the return, so only a smaller model can be
+ * searched to the end.
+ */
 export const followerDisrupts = forEachTarget(second, (target, members) => ({
   id: `follower-returns/${target}`,
   where: `if the follower ${target} drops out and returns`,
@@ -57,12 +70,15 @@ function listPartitions(target: string, members: MemberNames): Scenario[] {
 // Links fail in one direction
 
 /**
- * The followers still get the leader's heartbeats, so nobody replaces it unless it resigns. Four members
- * are the fewest with which it hears a follower, and yet has no majority. A leader that stays shows within a
- * few hundred states. After it resigns, elections may go on forever.
+ * An asymmetric partition: the leader can send to a majority, but hears only a minority. The
+ * followers still get its heartbeats, so nobody replaces it unless it steps down.
+ *
+ * Four members are the fewest with which it hears a follower and yet has no majority. A leader that
+ * fails to step down shows within a few hundred states. After it steps down, elections may go on
+ * forever, so the search has a limit.
  */
-export const deafLeader = upTo(20_000, (question) =>
-  searchFirstAllowed(question, [4, 3], (members) => ({
+export const deafLeader = upTo(20_000, (request) =>
+  searchFirstAllowed(request, [4, 3], (members) => ({
     id: "deaf-leader",
     where: "if the leader hears only a minority",
     starts: members.map((leader) => createDeafLeader(leader, members)),
@@ -71,7 +87,8 @@ export const deafLeader = upTo(20_000, (question) =>
 );
 
 function createDeafLeader(leader: string, members: MemberNames): Scenario {
-  // With the leader, those that it hears are one short of a majority. To save states, few others run.
+  // The leader and the followers that it hears are one short of a majority. To save states, as few
+  // others run as possible.
   const majority = quorumSize(members.length);
   const followers = without(members, leader);
   const heard = followers.slice(0, majority - 2);

@@ -1,4 +1,7 @@
-/** The everyday faults of small or changing memberships. */
+/**
+ * Defines the suite's small scenarios with a small or changing membership: a joint change removes a
+ * member that is down, a leader removes itself, or the cluster has a single voter.
+ */
 
 import { without } from "es-toolkit";
 
@@ -25,7 +28,10 @@ import {
 
 // A member that is down is removed
 
-/** The leader must end the joint configuration by itself. A sample would not notice if it forgot to. */
+/**
+ * The leader must leave the joint configuration by itself. A random search would not notice if it
+ * forgot to.
+ */
 export const jointRemoval = forEachTarget(third, (target, members) => ({
   id: `joint-removal/${target}`,
   where: `if a joint change removes ${target}, which is down`,
@@ -51,9 +57,9 @@ function createRemoval(leader: string, target: string, members: MemberNames): Sc
  *
  * etcd has about a hundred states here. The limit is for modules that have no end of them.
  */
-export const leaderLeaves = upTo(1000, (question) =>
-  modelsMembership(question.variant)
-    ? searchFirstAllowed(question, [2], (members) => ({
+export const leaderLeaves = upTo(1000, (request) =>
+  modelsMembership(request.variant)
+    ? searchFirstAllowed(request, [2], (members) => ({
         id: "leader-leaves",
         where: "if the leader of two voters removes itself",
         starts: [first, second].map((leader) => createDeparture(leader, members)),
@@ -76,22 +82,23 @@ function createDeparture(leader: string, members: MemberNames): Scenario {
 // One voter is a quorum
 
 /**
- * A sole voter needs nobody for an election, a commit or a read, so libraries have shortcuts for it. A module
- * without membership changes can have one only in a cluster of one.
+ * A single voter needs no other member for an election, a commit or a read, so libraries have
+ * special code for it. The other members are outside the configuration. A module without membership
+ * changes cannot have such members, and gets a cluster of one.
  */
-export const soleVoter: SearchLister = (question) => {
-  const { variant, options } = question;
+export const soleVoter: SearchLister = (request) => {
+  const { variant, options } = request;
   const mayHaveOutsiders = modelsMembership(variant);
   if (!mayHaveOutsiders && options.members !== undefined) return [];
 
-  const size = options.members ?? listAllowedSizes(question, [usualSize])[0]!;
+  const size = options.members ?? listAllowedSizes(request, [usualSize])[0]!;
   const members = listDefaultNames(size);
   const starts = mayHaveOutsiders
     ? members.map((voter) => createSoleVoter(voter, members, variant.rules))
     : [toClusterOfOne(createSoleVoter(first, members, variant.rules))];
   const fault = { id: "sole-voter", where: "if a sole voter restarts", starts, isLarge: true };
-  // Unlike a size, a sole voter is nothing that a design has to allow in some form.
-  return [searchIfAllowed(fault, question)];
+  // A design does not have to support a single voter, so excluding it does not prevent a PASS.
+  return [searchIfAllowed(fault, request)];
 };
 
 function createSoleVoter(voter: string, members: MemberNames, rules: VersionRules): Scenario {
@@ -111,7 +118,10 @@ function createSoleVoter(voter: string, members: MemberNames, rules: VersionRule
   );
 }
 
-/** A scenario file needs two members, so this keeps only the first. */
+/**
+ * Keeps only the first member. A scenario file needs at least two, so a cluster of one has to be
+ * cut down from that.
+ */
 const toClusterOfOne = ({ voters, learners, cluster, ...scenario }: Scenario): Scenario => ({
   ...scenario,
   members: 1,

@@ -1,4 +1,8 @@
-/** The everyday fault in which a snapshot ends before the leader's own entries. */
+/**
+ * Defines the suite's small scenarios in which a leader sends a snapshot that ends before its own
+ * entries. The follower must install it, although it has uncommitted entries from an old leader at
+ * the same indexes.
+ */
 
 import { cartesianProduct, without } from "es-toolkit";
 
@@ -22,36 +26,36 @@ import {
  *     leader      1  2  2  4     its snapshot ends at index 2 or 3
  *     follower    1  1  1        or 1 3 3, with a higher term than the snapshot's
  */
-export const snapshotOverLeftovers: SearchLister = (question) =>
-  cartesianProduct([3, 1], [3, 2]).flatMap(([leftoverTerm, compacted]) =>
-    searchFirstAllowed(question, [usualSize], (members) => {
+export const snapshotOverLeftovers: SearchLister = (request) =>
+  cartesianProduct([3, 1], [3, 2]).flatMap(([staleTerm, compacted]) =>
+    searchFirstAllowed(request, [usualSize], (members) => {
       if (members.length < usualSize) return null;
       const pairs = cartesianProduct(members, members.toReversed()).filter(([a, b]) => a !== b);
       return {
-        id: `old-snapshot/${leftoverTerm}-${compacted}`,
+        id: `old-snapshot/${staleTerm}-${compacted}`,
         where: "if a snapshot ends at an entry of an old term",
         starts: pairs.map(([leader, follower]) =>
-          createLeftovers({ leader, follower, leftoverTerm, compacted }, members),
+          createStaleFollower({ leader, follower, leftoverTerm: staleTerm, compacted }, members),
         ),
         isLarge: true,
       };
     }).map(excuseExclusion),
   );
 
-function createLeftovers(
+function createStaleFollower(
   start: { leader: string; follower: string; leftoverTerm: number; compacted: number },
   members: MemberNames,
 ): Scenario {
-  const { leader, follower, leftoverTerm, compacted } = start;
+  const { leader, follower, leftoverTerm: staleTerm, compacted } = start;
   const firstEntry = { term: 1, last: 1 };
   const log = [firstEntry, { term: 2, last: 3 }, { term: 4, last: 4 }];
-  const leftovers = [...(leftoverTerm > 1 ? [firstEntry] : []), { term: leftoverTerm, last: 3 }];
+  const staleLog = [...(staleTerm > 1 ? [firstEntry] : []), { term: staleTerm, last: 3 }];
   // To save states, only a majority of the others runs.
   const down = without(members, leader, follower).slice(quorumSize(members.length) - 1);
 
-  const description = `The leader's snapshot ends at entry ${compacted}, of term 2. ${follower} has another entry there, of term ${leftoverTerm}.`;
+  const description = `The leader's snapshot ends at entry ${compacted}, of term 2. ${follower} has another entry there, of term ${staleTerm}.`;
   return createScenario({ name: "old-snapshot", description }, members, (name) => {
-    if (name === follower) return { term: 4, lead: leader, log: leftovers };
+    if (name === follower) return { term: 4, lead: leader, log: staleLog };
     const upToDate = { term: 4, log, commit: 4, compacted };
     if (down.includes(name)) return { ...upToDate, condition: "down" };
     return { ...upToDate, ...underLeader(leader, name) };

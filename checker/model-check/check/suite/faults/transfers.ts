@@ -1,4 +1,8 @@
-/** The everyday faults in which the leadership is transferred while a write is under way. */
+/**
+ * Defines the suite's small scenarios in which the leadership is transferred while a write is in
+ * progress. They find a leader that tells the target to take over before the target has all of its
+ * entries, or whose transfer then times out.
+ */
 
 import { without } from "es-toolkit";
 
@@ -7,13 +11,13 @@ import type { SearchLister } from "#checker/model-check/check/suite/searches.ts"
 import { createScenario, logWithWrite, searchFirstAllowed, underLeader } from "./fault.ts";
 
 /** A client writes at any time before or during the transfer. Two members keep that cheap. */
-export const transferAroundWrite: SearchLister = (question) => {
+export const transferAroundWrite: SearchLister = (request) => {
   const fields = {
     name: "transfer-around-write",
     description: "A healthy cluster gets a write, and a request to transfer the leadership.",
     budgets: { proposals: 1, transfers: 1 },
   };
-  return searchFirstAllowed(question, [2], (members) => ({
+  return searchFirstAllowed(request, [2], (members) => ({
     ...anyTransfer,
     id: "transfer/around-write",
     // The write may come later than the violation, so a counterexample need not have one.
@@ -24,11 +28,11 @@ export const transferAroundWrite: SearchLister = (question) => {
   }));
 };
 
-export const transferAfterWrite: SearchLister = (question) => {
+export const transferAfterWrite: SearchLister = (request) => {
   const description =
     "A leader that has just appended a write is asked to transfer the leadership.";
   const fields = { name: "transfer-after-write", description, budgets: { transfers: 1 } };
-  return searchFirstAllowed(question, [usualSize], (members) => ({
+  return searchFirstAllowed(request, [usualSize], (members) => ({
     ...anyTransfer,
     id: "transfer/after-write",
     where: "if a transfer follows a write",
@@ -43,11 +47,11 @@ export const transferAfterWrite: SearchLister = (question) => {
 };
 
 /** The leader has sent its last entry, and must not take that to mean that the target has it. */
-export const transferAfterLostAppend: SearchLister = (question) => {
+export const transferAfterLostAppend: SearchLister = (request) => {
   const description = "A leader whose last appends were lost is asked to transfer the leadership.";
   const fields = { name: "transfer-after-loss", description, budgets: { transfers: 1 } };
   const inFlight = { match: 1, next: 3, state: "replicate", recentActive: true } as const;
-  return searchFirstAllowed(question, [2], (members) => ({
+  return searchFirstAllowed(request, [2], (members) => ({
     ...anyTransfer,
     id: "transfer/after-loss",
     where: "if a transfer follows a lost append",
@@ -62,5 +66,8 @@ export const transferAfterLostAppend: SearchLister = (question) => {
   }));
 };
 
-/** Any member may be the target. So the module must allow all starts, of which there is one for each leader. */
+/**
+ * Any member may be the target of the transfer, so the module must allow all initial states, of
+ * which there is one per leader.
+ */
 const anyTransfer = { needsAllStarts: true, isLarge: true } as const;
