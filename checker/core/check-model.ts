@@ -1,16 +1,16 @@
 /**
- * The entry of the model checker. checker/examples/tour.ts shows how to call it.
+ * The entry point of the model checker. checker/examples/tour.ts shows how to call it.
  *
- * A check explores every interleaving of messages and timeouts from a scenario's initial state. What it
- * then does with those states depends on the property:
+ * A check explores every interleaving of messages and timeouts from a scenario's initial state. What
+ * it then does with those states depends on the property:
  *
  * - An invariant, such as "no term has two leaders", is tested on every state and every step.
  * - A liveness property, such as "a leader becomes stable", is violated by a cycle of states.
  * - A worst case, such as the number of election rounds, is the length of a longest path.
  *
- * `searchInvariants` does the first, and `searchProgress` the other two. Both merge states to keep the
- * graph small, so they only propose counterexamples. The judge then repeats each of them on concrete
- * states, and withdraws any that does not show what it claims.
+ * `invariantSearch` does the first, and `progressSearch` the other two. Both merge equivalent states
+ * to keep the graph small, so their counterexamples are only candidates. The judge (judge/judge.ts)
+ * replays each one on concrete states, and withdraws any that does not show what it claims.
  */
 
 import { difference } from "es-toolkit";
@@ -41,14 +41,18 @@ interface Strategy {
   readonly methods?: readonly Method[];
   /** Tests whether a finding ends the check, although properties may still be undecided. */
   readonly isFinal?: (finding: Finding) => boolean;
-  /** Receives all that is known while the check goes on, in case it never returns. */
+  /**
+   * Receives the partial results during the check, so that they survive if its thread is terminated.
+   */
   readonly onDecided?: (soFar: CheckedModel) => void;
 }
 
 export interface CheckedModel {
-  /** One for each asked property, in order, and then one for each other invariant that is at risk. */
+  /**
+   * One for each requested property, in order, then one for each other invariant that may be violated.
+   */
   readonly conclusions: Conclusion[];
-  /** Every run of a method, in order. What a run has announced on its way precedes it as a partial run. */
+  /** Every run of a method, in order. A run's partial results come before it, as runs of their own. */
   readonly runs: MethodRun[];
 }
 
@@ -59,7 +63,8 @@ export async function checkModel(
   { methods = exhaustiveSearches, isFinal = () => false, onDecided }: Strategy = {},
 ): Promise<CheckedModel> {
   const runs: MethodRun[] = [];
-  // A final finding also ends the search that has announced it.
+  // A search reports its violations while it runs. If one of them is final, this flag stops that
+  // search.
   let isOver = false;
   const limits = givenLimits.with({ hasEnded: () => isOver });
   const conclude = () => ({ conclusions: drawConclusions(problem.properties, runs, isOver), runs });

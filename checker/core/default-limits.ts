@@ -1,4 +1,9 @@
-/** Derives the limits of a check from its options and from the memory of this machine. */
+/**
+ * Sets the limits at which a search gives up: states, time and memory.
+ *
+ * A state space can outgrow any machine. A search that runs out of memory would crash and lose all of
+ * its results, so it watches the memory and stops early, with the verdict "unknown".
+ */
 
 import { getHeapStatistics } from "node:v8";
 
@@ -10,18 +15,21 @@ import { bytesPerMb, collectGarbage, measureMemoryMb, readMemoryLimitMb } from "
 export interface SearchLimitOptions {
   /** The maximum number of states in each search. */
   readonly maxStates?: number;
-  /** The time for the whole check, in seconds. Default: 60 for each search that has no size of its own. */
+  /**
+   * The time for the whole check, in seconds. Default: 60 for each search without a built-in state
+   * limit.
+   */
   readonly maxSeconds?: number;
 }
 
-/** The time limit of a search that has no size of its own, unless the user sets one. */
+/** The time limit of a search without a built-in state limit, unless the user sets one. */
 export const defaultMaxSeconds = 60;
 
-/** What stops every task of an executor. Their undecided properties are then unknown. */
+/** Conditions that stop all tasks at once. Their undecided properties are then unknown. */
 export interface StopConditions {
   /** In milliseconds since the epoch. */
   readonly deadlineMs?: number;
-  /** Is aborted by Ctrl-C, for example. */
+  /** Signals a cancellation, for example by Ctrl-C. */
   readonly signal?: { readonly aborted: boolean } | undefined;
 }
 
@@ -31,7 +39,10 @@ export const computeDeadlineMs = (
   { deadlineMs = Infinity }: StopConditions = {},
 ): number => Math.min(deadlineMs, Date.now() + 1000 * maxSeconds);
 
-/** If a collection leaves more than this part of the limit in use, the next would be due at once. */
+/**
+ * A search stops if more than this fraction of the memory limit is still in use after a garbage
+ * collection. Otherwise it would reach the limit again at once, and keep collecting.
+ */
 const liveShare = 0.9;
 
 /** Starts the limits of a command or a job, with the default time limit and the memory limit. */
@@ -59,7 +70,7 @@ const heapShare = 0.85;
 const isHeapFull = (): boolean =>
   getHeapStatistics().used_heap_size > heapShare * readHeapCapacity();
 
-/** Returns the limit of which more than `share` would be in use after `bytes` are allocated, or null. */
+/** Returns the memory limit that would be more than `share` full after allocating `bytes`, or null. */
 export function findMemoryLimitInReach(bytes: number, share: number): MemoryLimit | null {
   if (getHeapStatistics().used_heap_size + bytes > share * readHeapCapacity()) return "heap";
   return measureMemoryMb() + bytes / bytesPerMb > share * readMemoryLimitMb() ? "machine" : null;

@@ -1,6 +1,9 @@
 /**
- * Removes steps from a failing schedule for as long as it still fails (delta debugging; Zeller and Hildebrandt,
- * 2002). The caller runs the candidates, in the model or in a library's real code.
+ * Shrinks a failing schedule by delta debugging (Zeller and Hildebrandt, 2002).
+ *
+ * A random search may take hundreds of steps to reach a violation that needs only twenty. We remove a
+ * block of steps, run the rest, and keep the shorter schedule if it still fails. The caller runs the
+ * candidates, so this works both for the model and for a library's real code.
  */
 
 import { range } from "es-toolkit";
@@ -14,7 +17,10 @@ export interface Shrinkable<Step> {
   adoptFirstFailing(candidates: readonly Step[][]): Promise<number>;
 }
 
-/** Tries to remove a block at every `stride`. It works from the end, so that what has to run again is already short. */
+/**
+ * Tries to remove blocks of `size` steps, whose first steps are `stride` apart. It works backward from
+ * the end, so the steps that must run again after a removed block have already been shrunk.
+ */
 export async function removeBlocks<Step>(
   target: Shrinkable<Step>,
   size: number,
@@ -24,7 +30,7 @@ export async function removeBlocks<Step>(
   while (next >= 0) {
     const steps = target.listSteps();
     const starts = range(next, Math.max(-1, next - target.width * stride), -stride);
-    // A removal can also drop later steps, which it has disabled.
+    // A removal also drops the later steps that it has disabled, so a block may now lie past the end.
     const fitting = starts.filter((start) => start + size <= steps.length);
     const adopted = await target.adoptFirstFailing(
       fitting.map((start) => steps.toSpliced(start, size)),
@@ -36,7 +42,10 @@ export async function removeBlocks<Step>(
 /** The most timeouts that are removed at once, with all that follows from them. */
 const maxTimeoutsPerBlock = 8;
 
-/** A term can often be removed only as a whole, from the timeout that begins it to a later one. */
+/**
+ * Tries to remove all steps from one election timeout up to a later one. The steps of a term depend on
+ * each other, so they can often be removed only together.
+ */
 export async function removeTerms<Step>(
   target: Shrinkable<Step>,
   isTimeout: (step: Step) => boolean,

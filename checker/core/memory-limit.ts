@@ -1,4 +1,10 @@
-/** The memory that all threads of a process may use together. */
+/**
+ * Determines how much memory all threads of the process may use together, and measures how much they
+ * do.
+ *
+ * A search stops at this limit with the verdict "unknown", instead of being killed by the operating
+ * system. The user sets it with `--max-memory 4GB`, for example.
+ */
 
 import { totalmem } from "node:os";
 import { getHeapStatistics, setFlagsFromString } from "node:v8";
@@ -8,7 +14,7 @@ import { UsageError } from "#traces/util/usage-error.ts";
 
 export const bytesPerMb = 2 ** 20;
 
-/** Node and quorate's own code take about half of this. */
+/** The lowest limit that we accept. Node.js and quorate's own code already take about half of it. */
 const minLimitMb = 200;
 
 /**
@@ -31,7 +37,10 @@ export function readMemoryLimitMb(): number {
   );
 }
 
-/** Names the setting that limits a command. Its heap is the smaller only if the user has made it so. */
+/**
+ * Names the setting that the user should raise: Node's heap limit if that is the lower one, or else
+ * ours.
+ */
 export const nameMemoryLimit = (): string =>
   getHeapStatistics().heap_size_limit < readMemoryLimitMb() * bytesPerMb
     ? "Node's --max-old-space-size"

@@ -47,7 +47,10 @@ import { timeToStableLeader } from "./properties/progress-properties.ts";
 import { dependsOnFairTimeouts, findProgressProperty } from "./properties/properties.ts";
 import { recoveryGoals } from "./properties/recovery.ts";
 
-/** Returns the confirmation if it has no obligation or a search shows the obligation, and otherwise an objection. */
+/**
+ * Returns `confirmation` if it has no obligation or a search shows the obligation, and otherwise a
+ * rejection.
+ */
 export function searchObligation(execution: ModelExecution, confirmation: Confirmation): Ruling {
   const { claim, obligation } = confirmation;
   if (obligation === undefined) return confirmation;
@@ -96,9 +99,9 @@ function showLeaderIsUnreachable(
     if (startsWithoutWayToLeader(prepare(explored, setup, claim))) return "shown";
 
     // One stable leader refutes the obligation, so the rest of the graph need not be searched.
-    const mayDepose = faultOrRepairLabels | edgeLabelFlags.request;
+    const faultsAndRequests = faultOrRepairLabels | edgeLabelFlags.request;
     const hasLeader = flagStatesWithLeader(explored, findDeclaredQuorum(setup.variant.rules));
-    const isStable = flagStableSettledStates(explored, hasLeader, mayDepose);
+    const isStable = flagStableSettledStates(explored, hasLeader, faultsAndRequests);
     return isStable.includes(1) ? "refuted" : "undecided";
   });
 }
@@ -122,7 +125,7 @@ const prepare = (explored: ClusterSearchResult, setup: ModelSetup, claim: TraceC
 
 /**
  * Shows that the cluster had settled under a leader before the client's write (see write-origins.ts).
- * Any state between the last disturbance and the write may be the settled one.
+ * Any state between the last leader change, fault or request and the write may be the settled one.
  */
 function showSettledBeforeWrite(
   { setup, path: { states, steps } }: ModelExecution,

@@ -13,7 +13,10 @@ import type { Method, MethodRun, Problem } from "./findings/method.ts";
 import { withPrerequisites } from "./properties/implications.ts";
 import type { Property } from "./properties/properties.ts";
 
-/** Lists the properties that a method accepts, that still matter, and about which it could say more. */
+/**
+ * Lists the properties that a method accepts, that still matter, and on which it could improve the
+ * result.
+ */
 export function listOpenProperties(
   problem: Problem,
   method: Method,
@@ -28,15 +31,20 @@ export function listOpenProperties(
     .filter((property) => !method.isNeedless?.(property, problem.setup, proved));
 }
 
-/** Lists the asked properties, and the premises of those that are not refuted (see implications.ts). */
+/**
+ * Lists the requested properties, and the prerequisites of those that are not refuted (see
+ * implications.ts).
+ */
 function listNeeded({ properties, setup }: Problem, earlier: readonly MethodRun[]): Property[] {
-  // Every premise is a liveness property. Without bounded clock skew, the model has no time to judge it by.
+  // Every prerequisite is a liveness property, which needs a notion of time. With unbounded clock skew
+  // there is none.
   if (setup.searchConfig.network.skew === "async") return [...properties];
 
   const unrefuted = properties.filter((property) => !isViolated(findBest(property, earlier)));
   return union(properties, withPrerequisites(unrefuted));
 }
 
+/** Tests whether running `method` could improve on what the earlier runs have found about a property. */
 function canSayMore(method: Method, property: Property, earlier: readonly MethodRun[]): boolean {
   if (
     isFinallyRefuted(
@@ -51,7 +59,8 @@ function canSayMore(method: Method, property: Property, earlier: readonly Method
   if (isViolated(best)) return method.kind !== "proof";
   if (best.verdict !== "undecided") return false;
 
-  // If the short form of a search has run to its end, its full form would only find the same again.
+  // A method may be listed twice, first with a small state limit. If that run finished, a second would
+  // only repeat it.
   const last = earlier.findLast(({ findings }) =>
     findings.some((each) => each.property === property),
   )!;

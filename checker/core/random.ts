@@ -1,3 +1,8 @@
+/**
+ * A seeded random number generator for the random searches. The same seed always gives the same
+ * choices, so a failing run can be reproduced.
+ */
+
 import { uniformFloat32 } from "pure-rand/distribution/uniformFloat32";
 import { uniformInt } from "pure-rand/distribution/uniformInt";
 import { xoroshiro128plus } from "pure-rand/generator/xoroshiro128plus";
@@ -23,7 +28,10 @@ export class Random {
     return uniformInt(this.#generator, 0, count - 1);
   }
 
-  /** It draws nothing for 0, so a fault that is switched off does not change what a seed selects. */
+  /**
+   * Returns true with the given probability. For 0 it consumes no random number, so a disabled fault
+   * does not change the other choices of a seed.
+   */
   chance(percent: number): boolean {
     return percent > 0 && this.drawInteger(100) < percent;
   }

@@ -1,4 +1,11 @@
-/** Runs one method: it gets its limits, it searches, and the judge rules on its traces. */
+/**
+ * Runs one method, such as an exhaustive search or a proof, and validates what it finds.
+ *
+ * Every method goes through here, so that none can skip these steps: it gets its share of the limits,
+ * each of its counterexamples is replayed by the judge, and any limit that stopped it is recorded. For
+ * example, a search that runs out of time yields a run whose `stopReason` is "time", even if the method
+ * itself does not say so.
+ */
 
 import { uniqBy } from "es-toolkit";
 
@@ -22,12 +29,15 @@ import {
 import { noPanicInvariant } from "./properties/invariants.ts";
 import { findInvariant } from "./properties/properties.ts";
 
-/** @param onAnnounced - Receives what the method has decided while it searches on. */
+/**
+ * Runs `method` on `problem`. `onPartialResult` receives what it has decided while it is still
+ * searching.
+ */
 export async function runMethod(
   method: Method,
   problem: Problem,
   allowed: Limits,
-  onAnnounced: (partial: MethodRun) => void,
+  onPartialResult: (partial: MethodRun) => void,
 ): Promise<MethodRun> {
   // The limits report when they are reached, so no method can hide that it was cut short.
   const reached = new Set<StopReason>();
@@ -51,9 +61,9 @@ export async function runMethod(
   limits.options.reached.states = 0;
   try {
     limits.throwIfReached();
-    outcome = await method.run(problem, limits, (early) => onAnnounced(toRun(early)));
+    outcome = await method.run(problem, limits, (early) => onPartialResult(toRun(early)));
   } catch (error) {
-    outcome = giveUp(error, limits.options.reached.states);
+    outcome = toOutcomeOfFailure(error, limits.options.reached.states);
   }
   return toRun(outcome);
 }
@@ -63,13 +73,17 @@ function chooseLimits(method: Method, problem: Problem, allowed: Limits): Limits
   if (size !== undefined)
     return allowed.withinStates(size.maxStates).with({ maxFrontier: size.maxFrontier });
 
-  // In a scenario, a proof or a sample is only a shortcut, and must leave time for the exact search.
-  const isShortcut = problem.scope.kind === "scenario" && method.kind !== "exhaustive";
-  return isShortcut ? allowed.share(2 / 3) : allowed;
+  // In a scenario, a proof or a random search is only a quicker attempt, and must leave time for the
+  // exhaustive search.
+  const isOptional = problem.scope.kind === "scenario" && method.kind !== "exhaustive";
+  return isOptional ? allowed.share(2 / 3) : allowed;
 }
 
-/** A method that gives up has no findings, and its statistics say why. */
-function giveUp(error: unknown, states: number): MethodOutcome {
+/**
+ * Converts the error with which a method gave up to an outcome without findings. Other errors are
+ * rethrown.
+ */
+function toOutcomeOfFailure(error: unknown, states: number): MethodOutcome {
   if (error instanceof LimitReachedError)
     return { findings: [], searches: [{ states, stopReason: error.stopReason }] };
   if (!(error instanceof ProofFailure)) throw error;
@@ -77,7 +91,7 @@ function giveUp(error: unknown, states: number): MethodOutcome {
   return { findings: [], searches: [{ states: 0, stopReason: null, ...failure }] };
 }
 
-/** The judge also lists the invariants that a trace violates besides its claim. They become findings too. */
+/** Has the judge confirm each finding. Any other invariant that a trace violates becomes a finding too. */
 function confirmFindings(proposed: readonly Finding[]): Finding[] {
   const confirmed = proposed.map((each) => confirmFinding(each));
   const traces = confirmed.flatMap(({ alsoViolates = [] }) => alsoViolates);
@@ -92,7 +106,10 @@ function confirmFindings(proposed: readonly Finding[]): Finding[] {
   return [...confirmed, ...uniqBy(others, ({ property }) => property)];
 }
 
-/** A search can pass through a panic without recording a trace of it. That is no violation, but a suspicion. */
+/**
+ * Returns an undecided finding for NoPanic if a search for another property saw a panic. There is no
+ * trace of it, so we cannot report a violation, but the check must not pass.
+ */
 function suspectPanic({ findings, searches }: MethodOutcome): Finding[] {
   const { panic } = pickPanic(searches);
   if (panic === undefined || findings.some(({ property }) => property === noPanicInvariant))

@@ -1,4 +1,4 @@
-/** What variant-files.ts and scenario-files.ts have in common: a JSON file that a user names. */
+/** Helpers for reading the files that a user names, which variant files and scenario files share. */
 
 import { readInputFile } from "#traces/util/files.ts";
 import { describeSystemError } from "#traces/util/format.ts";

@@ -1,4 +1,10 @@
-/** Reads the arguments that several functions of the library share. */
+/**
+ * Validates and normalizes the arguments that several functions of the library share.
+ *
+ * Scripts may be plain JavaScript, so nothing can be assumed about an argument. They may also write
+ * options as on the command line: `{ electionTimeout: "1s" }` means the same as `{ electionTimeout:
+ * 1000 }`.
+ */
 
 import { isFunction, mapValues } from "es-toolkit";
 
@@ -49,7 +55,7 @@ export type WithText<Options> = {
   [Name in keyof Options]: Options[Name] | (Name extends keyof typeof textParsers ? string : never);
 };
 
-/** Whatever is malformed is left for the schema to reject. */
+/** Parses the options that are given as text. A malformed one stays as it is, for the schema to reject. */
 export function parseTexts(options: object): object {
   if (!hasFields(options)) return options;
   return mapValues(readFields(options, "options"), (value: unknown, name) => {
@@ -58,7 +64,10 @@ export function parseTexts(options: object): object {
   });
 }
 
-/** Returns a function that merges two arguments. The first may be a variant alone, and the second wins. */
+/**
+ * Returns a function that validates and merges two arguments. The first may be just a variant, and the
+ * second overrides it.
+ */
 export function createArgumentReader<Config extends ModelConfig>(schemas: Record<string, object>) {
   const validateConfig = createOptionsValidator("config", schemas, ["variant"]);
   const validateOptions = createOptionsValidator("options", schemas);

@@ -1,4 +1,9 @@
-/** The library's counterpart of `quorate check`. */
+/**
+ * Implements `check`, the library's counterpart of `quorate check`.
+ *
+ * It plans and runs the same searches as the command, but returns the verdicts and traces as data. That
+ * lets a user assert in a unit test that, say, a module passes.
+ */
 
 import { isPlainObject, pick } from "es-toolkit";
 
@@ -40,7 +45,10 @@ export interface CheckOptions extends WithText<
    * properties, or the paths of files that export some. Each must be decided.
    */
   readonly property?: PropertyOption<string>;
-  /** @experimental Checks the rollout from this variant to the first argument, one member after another. */
+  /**
+   * @experimental Checks the rolling upgrade from this variant to the first argument, one member after
+   *   another.
+   */
   readonly from?: ModelConfig["variant"];
   /** An `AbortSignal` that stops the search. The promise then resolves with the results found so far. */
   readonly signal?: { readonly aborted: boolean };
@@ -48,7 +56,10 @@ export interface CheckOptions extends WithText<
 
 type PropertyOption<Text> = Text | UserProperty | readonly (Text | UserProperty)[];
 
-/** The compiler infers `Text` from the first `property`, and checks its spelling by the second. */
+/**
+ * The options with a spell-checked `property`. The compiler infers `Text` from the first half of its
+ * type, and checks the spelling with the second.
+ */
 type SpellCheckedOptions<Variant extends string, Text extends string> = Omit<
   CheckOptions,
   "property"
@@ -64,7 +75,10 @@ export interface CheckResult {
   readonly summary: RowSummary;
   /** The trace of the most important violation, or null unless the verdict is "fail". */
   readonly counterexample: TraceWithEvents | null;
-  /** By the name of each property that has one: its counterexample, its worst case, or what raised a suspicion. */
+  /**
+   * For each property that has one, by name: its counterexample, its worst case, or a trace that
+   * suggests a violation.
+   */
   readonly traces: Readonly<Record<string, TraceWithEvents>>;
   /** The number of states that were searched exhaustively. */
   readonly states: number;
@@ -116,7 +130,10 @@ const validateOptions = createOptionsValidator("options", {
   signal: { type: "object", required: ["aborted"], description: "an AbortSignal" },
 });
 
-/** Points to `set`, where the schema could only call a field such as `partitions` unknown. */
+/**
+ * Rejects a setting such as `partitions` that is passed as an option, and says how to write it with
+ * `set`. The schema would only call it unknown.
+ */
 function rejectSettingsAsOptions(options: unknown): void {
   for (const [name, value] of Object.entries(isPlainObject(options) ? options : {})) {
     const isSetting = settingNames.includes(name) || name === "preVote";
@@ -125,7 +142,11 @@ function rejectSettingsAsOptions(options: unknown): void {
   }
 }
 
-/** @throws UsageError like {@link check}. */
+/**
+ * Plans and runs a check without worker threads.
+ *
+ * @throws UsageError like {@link check}.
+ */
 export async function checkOnThisThread(
   variant: ModelConfig["variant"],
   options: CheckRequestOptions,

@@ -1,4 +1,10 @@
-/** The library's functions that analyze what real servers and their clients recorded. */
+/**
+ * The library's functions that analyze what real servers and their clients recorded.
+ *
+ * `incident` explains an outage from etcd's logs, `validate` checks Raft's invariants on such logs, and
+ * `validateHistories` checks Jepsen histories for linearizability. Each validates its arguments, and
+ * then runs the same analysis as the command line.
+ */
 
 import type { Trace } from "#traces/format/documents.ts";
 import type { LogValidationReport } from "#traces/format/validation-report.ts";

@@ -44,8 +44,9 @@ type Spelled<Text extends string> = Text extends unknown
   : never;
 
 /**
- * The texts that the option `property` accepts, if a call names `Variant` and passes `Text`. A module can declare
- * properties with any name, and a `string` can be anything, so `check` judges those only when it runs.
+ * The texts that the option `property` accepts, if a call names `Variant` and passes `Text`. A module
+ * can declare properties with any name, and a `string` can be anything, so `check` validates those only
+ * at run time.
  */
 export type AcceptedPropertyText<Variant extends string, Text extends string> = string extends
   Variant | Text

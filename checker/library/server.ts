@@ -1,4 +1,10 @@
-/** Gives a script what lies around one member's step: its variant's declarations, and the acts of its server. */
+/**
+ * Exposes to a script what surrounds one member's step function: its variant's declarations, and its
+ * server.
+ *
+ * Some things happen to a node without a Raft step. For example, the server compacts the log, or the
+ * disk stalls. A script that drives single members, such as an adapter, needs those operations too.
+ */
 
 import type { VariantNode } from "#checker/model-check/modules/types.ts";
 import { awaitsDisk, listRestartStates, stallDisk } from "#model/cluster/faults/power-loss.ts";
@@ -18,7 +24,7 @@ import type { ConfChange, NodeState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import type { StepInput } from "./step.ts";
 
-/** Experimental. What a variant says about itself. */
+/** Experimental. What a variant declares about itself. */
 export interface MemberDeclarations {
   readonly unsupported: readonly OptionalFeature[];
   readonly hasOwnQuorums: boolean;
@@ -30,11 +36,14 @@ export interface MemberDeclarations {
   readonly hasMembership: boolean;
   /** The module's own inputs, with each peer and value. Any of them may come at any time. */
   readonly inputs: readonly StepInput[];
-  /** Those of them by which this member learns that their `peer` is down. */
+  /** The inputs by which this member learns that their `peer` is down. */
   readonly notices: readonly StepInput[];
 }
 
-/** Experimental. What happens to a node without a step. Each function returns the node itself if it has no effect. */
+/**
+ * Experimental. What a server does to a node outside of a Raft step. A function without effect returns
+ * the same node.
+ */
 export interface MemberServer {
   /** Replaces the applied entries with a snapshot. */
   readonly compact: (node: VariantNode) => VariantNode;
@@ -47,7 +56,7 @@ export interface MemberServer {
   readonly listRestartStates: (node: VariantNode) => VariantNode[];
   /** Committed entries stay unapplied, until the input `resumeApply`. */
   readonly pauseApply: (node: VariantNode) => VariantNode;
-  /** Lists the changes of members that an operator may propose. */
+  /** Lists the membership changes that an operator may propose. */
   readonly listChanges: (node: VariantNode) => ConfChange[];
   /** Lists the messages that report the success or the failure of a snapshot that is under way. */
   readonly listSnapshotReports: (node: VariantNode) => Message[];

@@ -1,4 +1,9 @@
-/** The library's functions that read, replay and export traces. */
+/**
+ * The library's functions that read, replay and export traces.
+ *
+ * A trace is the record of one execution, such as the counterexample that `check` returns. A script can
+ * replay it to inspect each state, or export it, for example as an HTML report.
+ */
 
 import type { UserProperty } from "#checker/core/properties/user-code/user-property.ts";
 import { toStateView, type StateView } from "#checker/core/properties/user-code/views.ts";

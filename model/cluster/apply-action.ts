@@ -3,10 +3,11 @@
  *
  * 1. `applyAtServer`: what happens around the Raft library. A restart, for example, reads the disk.
  * 2. `toRaftInput`: what the library is then given. A crash gives it nothing.
- * 3. `applyRaftResult`: what the library's answer means for the member.
+ * 3. `applyRaftResult`: what the library's result means for the member.
  *
- * Every search is built on these. transitions.ts runs the library with all random timeouts, and concrete.ts
- * with those that a scheduler has drawn. Neither budgets nor the times of messages matter here.
+ * Every search is built on these. transitions.ts runs the library with all random timeouts, and
+ * concrete.ts with those that a scheduler has chosen. Neither budgets nor the times of messages matter
+ * here.
  */
 
 import { pick } from "es-toolkit";
@@ -27,7 +28,10 @@ import { awaitReadIndex } from "./requests/reads.ts";
 import type { Scenario } from "./scenarios/scenarios.ts";
 import { guaranteesOf } from "./variants/guarantees.ts";
 
-/** Tests whether a member runs, and nothing holds it up. */
+/**
+ * Tests whether a member is running, and is not paused, waiting for its disk or fast-forwarding its
+ * timer.
+ */
 export const isResponsive = ({ up, advancing, paused, node }: Member): boolean =>
   up && !advancing && paused === undefined && !awaitsDisk(node);
 
@@ -70,13 +74,14 @@ export function isPossible(member: Member, action: MemberAction, rules: RaftRule
       return pauseApply(node) !== null;
     case "resumeApply":
       return node.isApplyPaused === true;
-    // A node has `disk` only once that has stalled.
+    // A node has the field `disk` only while its disk is stalled.
     case "crash":
     case "stallDisk":
       return node.disk === undefined;
     case "losePower":
       return node.disk !== undefined;
-    // Only an upgrade can be so quick that the member is never down.
+    // A running member can restart only for an upgrade, which is modeled as so quick that it is never
+    // down.
     case "restart":
       return action.upgrades === true;
     case "peersConnect":
@@ -156,7 +161,10 @@ export function applyAtServer(
   }
 }
 
-/** @param writes - After a power loss, how many writes of a torn step are on the disk. */
+/**
+ * Starts a member from its disk. After a power loss, `writes` says how many writes of its last step
+ * survived.
+ */
 function boot(member: Member, writes: number, rules: RaftRules): Member {
   const { isNew, ...started } = member;
   return copyMember(started, {
@@ -196,7 +204,7 @@ export function findClockEffect(action: MemberAction, { up }: Member): SharedEff
 export const losesInbox = ({ kind }: MemberAction): boolean =>
   kind === "crash" || kind === "losePower" || kind === "isolate";
 
-/** Returns the input that an action gives to a node, or null if it has none. A tick is one that does not fire. */
+/** Returns the input that an action gives to a node, or null if it has none. A tick gets `fires: false`. */
 export function toRaftInput(
   action: MemberAction,
   node: NodeState,

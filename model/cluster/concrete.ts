@@ -1,14 +1,16 @@
 /**
- * Applies one action at a time, with concrete election timeouts. This is the cluster of every scheduler: the
- * nemesis, the calm run of a recovery, and the timed runs. They only choose what happens next.
+ * Applies one action at a time, with concrete election timeouts. Random searches and simulations use
+ * this instead of the transition system, because they follow only one execution. Their scheduler only
+ * chooses what happens next.
  *
  *     const cluster = new ConcreteCluster(setup, stepNodeUnfrozen);
  *     const step = cluster.apply(member, { kind: "tick", member: 1 }, [12, 17, 10, 10]);
  *     step.member; // the member after its tick
  *     step.sent; // the messages that it has sent
  *
- * Deciding when a message arrives is most of a scheduler's work, so the scheduler keeps the messages in flight,
- * and every inbox stays empty. There are no budgets either: a trace gets those that its run has needed.
+ * Deciding when a message arrives is most of a scheduler's work, so the scheduler keeps the messages in
+ * flight, and every inbox stays empty. There are no budgets either: a trace is given the budgets that
+ * its run turned out to need.
  */
 
 import {
@@ -34,19 +36,19 @@ import type { ClusterState } from "./system.ts";
 /** What one action has done. */
 export interface MemberStep {
   readonly action: MemberAction;
-  /** The member at which it has happened, afterwards. */
+  /** The state of the member after the action. */
   readonly member: Member;
   /** Every message that the member has sent, even over a link that is cut. */
   readonly sent: readonly Message[];
   /** The call of the library. A crash, for example, has none. */
   readonly call: StepFunctionCall | undefined;
-  /** What clients see of it, unless that is nothing. */
+  /** The effect on the clients' reads, if there is one. */
   readonly read: ClientReadEffect | undefined;
 }
 
 export class ConcreteCluster {
   readonly rules: RaftRules;
-  /** Its election timeouts are still open, and must be drawn before a member's first step. */
+  /** The initial state. Its election timeouts must still be chosen before a member's first step. */
   readonly initial: ClusterState;
   readonly #memberRules: readonly RaftRules[];
 
@@ -60,7 +62,9 @@ export class ConcreteCluster {
   }
 
   /**
-   * @param draws - The election timeouts that the library gets, if it draws any.
+   * Applies an action to a member.
+   *
+   * @param draws - The random election timeouts that the library gets, if it needs any.
    * @returns Null if the action is not possible.
    */
   apply(before: Member, action: MemberAction, draws: readonly number[]): MemberStep | null {

@@ -1,4 +1,10 @@
-/** The configuration of a search: network model, bounds and reductions. */
+/**
+ * The configuration of a search: network model, bounds and reductions.
+ *
+ * The three differ in what they do to a verdict. The network model says which executions the verdict is
+ * about, such as "no message is lost". A bound cuts the search short, so reaching one rules out
+ * "holds". A reduction only makes the search faster, and never changes the verdict.
+ */
 
 /** Assumptions about messages and clocks. A verdict applies to the executions that they allow. */
 export interface NetworkModel {
@@ -44,7 +50,7 @@ export interface SearchBounds {
 /** Optimizations that preserve verdicts. Their soundness arguments are in model/reductions. */
 export interface ReductionOptions {
   /**
-   * Whether a random election timeout is drawn only when a tick depends on its value ("lazy") or at
+   * Whether a random election timeout is chosen only when a tick depends on its value ("lazy") or at
    * every timer reset ("eager").
    */
   readonly timeouts: "lazy" | "eager";

@@ -37,7 +37,7 @@ export function listEnabledActions(member: Member, context: TransitionContext): 
   );
 }
 
-/** A message that has reached the bound on delay must arrive before the member ticks again. */
+/** Lists a member's tick, unless a message has reached the maximum delay and must be delivered first. */
 const listTicks = (member: Member, { searchConfig }: TransitionContext): EnabledAction[] =>
   canTickWithinDelayBound(member, searchConfig)
     ? [enable({ kind: "tick", member: member.node.id })]

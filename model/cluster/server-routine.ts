@@ -1,6 +1,9 @@
 /**
- * What a server does by itself, between the ticks and messages that a scheduler gives it. A search of all
- * executions lets these actions come late, or say something false. In a run, they are prompt and true.
+ * Lists what a server does by itself, between the ticks and messages that a scheduler gives it.
+ *
+ * For example, it fast-forwards its election timer after a restart, and reports whether a snapshot has
+ * arrived. An exhaustive search tries these actions at every possible time, and with wrong reports too.
+ * A random search or a simulation uses this file instead, in which they are prompt and correct.
  */
 
 import { memoizeByObject } from "#model/memoize.ts";
@@ -28,13 +31,16 @@ export function listActionsAfterRestart({
   ];
 }
 
-/** If this returns false, {@link listActionsBeforeTick} has nothing, as for almost every tick. */
+/**
+ * A quick test for whether {@link listActionsBeforeTick} may return anything. It is false for almost
+ * every tick.
+ */
 export const mayActBeforeTick = ({ node }: Member, rules: RaftRules): boolean =>
   rules.module !== undefined || node.progress.some(({ state }) => state === "snapshot");
 
 /**
- * Lists what precedes a member's tick. Its server reports on each snapshot that is no longer on its way, and its
- * module's failure detector reports each peer that is down or cut off.
+ * Lists what precedes a member's tick. Its server reports on each snapshot that is no longer on its
+ * way, and its module's failure detector reports each peer that is down or partitioned.
  */
 export function listActionsBeforeTick(
   members: readonly Member[],

@@ -1,9 +1,11 @@
 /**
- * Says what kept growing in a search that did not end. Suppose that a module counts its heartbeats in
- * `own.beats`. No state then ever repeats, and the user should hear that instead of the advice to wait longer.
+ * Finds what kept growing in a search that did not end. Suppose that a module counts its heartbeats in
+ * `own.beats`. No state then ever repeats, and we should tell the user that, instead of advising a
+ * longer search.
  *
- * The states are numbered breadth first, so we compare those that the search had just found at several moments.
- * That cannot show that the growth has no end, so it only explains a missing answer, and never changes one.
+ * States are numbered in the order of their discovery, so we compare the newest states at several
+ * points of the search. That cannot prove that the growth is unbounded, so it only explains an
+ * UNKNOWN, and never changes a verdict.
  */
 
 import { range } from "es-toolkit";
@@ -15,18 +17,18 @@ import type { NodeState } from "#model/raft/node.ts";
 import { splitIntoGaps } from "#model/reductions/gaps.ts";
 import type { ClusterSearchResult } from "./incompleteness.ts";
 
-/** The shares of the search after which its states are compared. */
-const moments = [0, 1 / 8, 1 / 4, 1 / 2, 1];
-const statesPerMoment = 200;
+/** The points at which we sample the newest states, as fractions of the final number of states. */
+const samplePoints = [0, 1 / 8, 1 / 4, 1 / 2, 1];
+const statesPerSample = 200;
 
 /** Returns "own.beats", "the terms" or "the logs", or undefined if nothing has grown throughout. */
 export function findGrowth(
   { states, stateAt }: Pick<ClusterSearchResult, "states" | "stateAt">,
   { electionTick }: Scenario,
 ): string | undefined {
-  const peaks = moments.map((share) => {
+  const peaks = samplePoints.map((share) => {
     const end = Math.max(1, Math.floor(share * states));
-    const recent = range(Math.max(0, end - statesPerMoment), end);
+    const recent = range(Math.max(0, end - statesPerSample), end);
     return findPeaks(recent.flatMap((i) => stateAt(i).localStates.map(({ node }) => node)));
   });
 
@@ -38,6 +40,7 @@ export function findGrowth(
   });
 }
 
+/** Returns the largest value of each quantity of `listSizes` among these nodes. */
 function findPeaks(nodes: readonly NodeState[]): Map<string, number> {
   const peaks = new Map<string, number>();
   for (const [name, size] of nodes.flatMap(listSizes))
@@ -45,7 +48,10 @@ function findPeaks(nodes: readonly NodeState[]): Map<string, number> {
   return peaks;
 }
 
-/** The likeliest cause comes first. Each leader appends an entry, so the logs grow if the terms do. */
+/**
+ * Lists the quantities that may grow, the likeliest cause first. The terms come before the logs,
+ * because each new leader appends an entry, so growing terms also make the logs grow.
+ */
 function listSizes({ term, log, own = {} }: NodeState): [name: string, size: number][] {
   const fields = Object.entries(own).filter(([name]) => classifyOwnField(name) === null);
   return [

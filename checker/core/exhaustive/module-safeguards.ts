@@ -1,4 +1,11 @@
-/** Ensures that searches remain sound when the variant is a user-supplied module. */
+/**
+ * Keeps searches sound when a user's module does arithmetic on terms or copies them.
+ *
+ * Term normalization (the reduction that renumbers terms and log indexes) makes a livelock's graph
+ * finite. It assumes that the protocol treats, say, term 152 just as it treats term 2. A module can
+ * break that assumption, for example by testing `term % 3`. The search then throws
+ * TermNormalizationError, and we retry with a weaker reduction.
+ */
 
 import { hasReason, listReasons, weaken, type Finding } from "#checker/core/findings/finding.ts";
 import type { MethodOutcome } from "#checker/core/findings/method.ts";
@@ -8,10 +15,12 @@ import { mayCopyTerms } from "#model/cluster/variants/variant-modules.ts";
 import { withoutTermNormalization } from "./reductions.ts";
 
 /**
- * Runs `search`. If a variant module violates an assumption of term normalization (the reduction
- * that renumbers terms and log indexes), `search` is called again, and lets it copy old terms. If that fails
- * too, it runs without normalization and with a bound on campaigns. Such a search cannot see a livelock, so
- * it must decide progress for a check to pass.
+ * Runs `search` up to three times, until the module satisfies the assumptions of its reduction:
+ *
+ * 1. With term normalization as `setup` has it.
+ * 2. With a normalization that allows the module to copy old terms.
+ * 3. Without normalization, and with a bound on campaigns. This search cannot see a livelock, so a
+ *    progress property that it leaves undecided prevents a PASS.
  */
 export async function searchWithModuleSafeguards(
   setup: ModelSetup,

@@ -1,4 +1,7 @@
-/** Describes a search of a scenario as far as it has got, for invariants and for progress properties. */
+/**
+ * A snapshot of a search, finished or not, and the statistics that are reported about it. Both the
+ * invariant search and the progress search use it.
+ */
 
 import type { ClusterTransitionSystem, ClusterState } from "#model/cluster/system.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
@@ -21,7 +24,10 @@ export interface SearchSnapshot {
   readonly prefix?: readonly ClusterStep[];
 }
 
-/** Explores all states of a model within the limits, and records the graph. It needs a state to start from. */
+/**
+ * Explores all states of a model within the limits, and records the graph. There must be an initial
+ * state.
+ */
 export function exploreStateGraph(
   cluster: Omit<ClusterTransitionSystem, "initial"> & {
     readonly initial: readonly [ClusterState, ...ClusterState[]];

@@ -1,4 +1,10 @@
-/** Caches of functions whose arguments are integer IDs. */
+/**
+ * Caches for the inner loop of the search, whose arguments are integer IDs.
+ *
+ * The search asks the same questions millions of times, such as "what does member state 17 become when
+ * message 4 arrives?". A `Map` would need a string or a nested map for such a key. These caches use
+ * typed arrays instead.
+ */
 
 import { ensureCapacity, IntegerList } from "./memory.ts";
 import { mixHash, RowTable } from "./row-table.ts";
@@ -73,8 +79,9 @@ export class PairCache<Result> {
 }
 
 /**
- * Caches a function of a state that depends only on a projection of each component, such as its
- * signature or its observation. Many states have the same projections.
+ * Caches a function of a state that depends only on a _projection_ of each component. For example, an
+ * invariant reads a member's term and log, but not its timers. All states that differ only in timers
+ * then share one result.
  */
 export class ProjectionCache {
   /** The projection of each component plus 1, by ID, or 0 if it has not been needed. Many never are. */

@@ -1,3 +1,12 @@
+/**
+ * Replaces each state by the canonical representative of its equivalence class.
+ *
+ * For example, two states may differ only in that all terms are 10 higher, or that n2 and n3 are
+ * swapped. The search should visit only one of them. The model chooses a _relabeling_ that maps a state
+ * to its representative (see model/reductions/canonical.ts), from a short _signature_ of each member.
+ * This file caches both that choice and its effect on each member's state.
+ */
+
 import { PairCache, ProjectionCache } from "./caches.ts";
 import type { ComponentTable } from "./components.ts";
 import type { Counter, NamedCounters } from "./counters.ts";
@@ -9,7 +18,9 @@ export interface InternedRelabeling {
   readonly id: number;
   /** The new position of each component of a state. */
   readonly positions: readonly number[];
+  /** The counter of the bound that this relabeling hits, if it loses information. */
   readonly boundHit: Counter | null;
+  /** A further relabeling to apply, if the state has more than one canonical form. */
   readonly alternative: InternedRelabeling | null;
 }
 

@@ -4,10 +4,12 @@ import { Interner } from "./interner.ts";
 import type { GlobalState, TransitionSystem } from "#model/system/transition-system.ts";
 
 /**
- * Assigns IDs to the components of states, which are the local states and the shared state. The
- * search represents a state as a row of these IDs: one per process, and then that of the shared
- * state. A system has far fewer components than states, so almost every call of one of its
- * functions can be answered from a cache.
+ * Assigns IDs to the components of states, which are the local states and the shared state.
+ *
+ * The search represents a state as a row of these IDs: one per process, and then that of the shared
+ * state. In a cluster of three, [4, 9, 12, 3] is one state, and a tick of the second member may lead to
+ * [4, 15, 12, 3]. A system has far fewer components than states, so almost every call of one of its
+ * functions can be served from a cache.
  */
 export class ComponentTable<LocalState, Shared> {
   readonly processCount: number;

@@ -1,19 +1,27 @@
-/** Stores the explored state graph in compressed sparse row form. */
+/**
+ * Stores the explored state graph in compressed sparse row form.
+ *
+ * A graph can have tens of millions of edges, which as objects would not fit in memory. So all edges
+ * are in one array, sorted by source. With `starts` = [0, 2, 3] and `targets` = [0, 1, 0], state 0 has
+ * edges to 0 and 1, and state 1 has an edge to 0.
+ */
 
 import { sumBy } from "es-toolkit";
 
 import { ensureCapacity } from "./memory.ts";
 
 /**
- * Says how an edge relates to the one before it. The scheduler makes a *choice*, which is one edge or a whole
- * draw. For example, a draw with three outcomes has the roles `newChoice`, `nextOutcome`, `nextOutcome`.
+ * Says how an edge relates to the one before it. Liveness must tell the adversary's choices, such as
+ * which message arrives next, from random ones, such as an election timeout. The scheduler makes a
+ * *choice*, which is either one edge or a whole *draw*: a group of edges among which chance decides.
+ * For example, a draw with three outcomes has the roles `newChoice`, `nextOutcome`, `nextOutcome`.
  */
 export const edgeRoles = {
   newChoice: 0,
   nextOutcome: 1,
   /** One outcome can have several successors, among which the scheduler picks. */
   sameOutcome: 2,
-  /** The edge belongs to a draw of which the graph lacks an outcome. */
+  /** The edge belongs to a draw that is missing an outcome, because a bound or a reduction skipped it. */
   partialDraw: 3,
 } as const;
 

@@ -1,3 +1,11 @@
+/**
+ * Evaluates invariants during a search, as seldom as possible.
+ *
+ * An invariant reads only an _observation_ of each member, such as its term, role and log. Most states
+ * differ only in timers and messages, and so have the same observations. We call the invariants once
+ * for each distinct combination, and cache the result as a bit set of the violated ones.
+ */
+
 import { PairCache, ProjectionCache } from "./caches.ts";
 import type { ComponentTable } from "./components.ts";
 import { Interner } from "./interner.ts";

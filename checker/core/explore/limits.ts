@@ -1,16 +1,27 @@
-/** The time, states and memory that a search may use, and the user's request to stop it. */
+/**
+ * Tells a search when to stop: at a limit on time, states or memory, or on the user's request.
+ *
+ * A search polls its `Limits` regularly, and returns a partial result when one is reached. Limits can
+ * be nested. For example, `limits.share(1 / 2)` gives a first attempt half of the remaining time, and
+ * it still stops on Ctrl-C.
+ */
 
 import { silentProgressReporter, type ProgressReporter } from "./progress-reporter.ts";
 
-/** Why work has stopped before it was complete. If there are several reasons, the first of these counts. */
+/**
+ * Why work stopped before it was complete. If several reasons apply, the earliest in this list is
+ * reported.
+ */
 const stopReasons = [
   // A violation or an error has made the rest pointless.
   "ended",
-  // With more resources, it might have found a violation. So what it leaves undecided prevents a PASS.
+  // These three depend on the machine or the user. A longer search might have found a violation, so a
+  // property that they leave undecided prevents a PASS.
   "memory",
   "time",
   "interrupted",
-  // It has reached its size, as it would on any machine. A task that may give up can still pass.
+  // The search reached its state limit, as it would on any machine. A task that is allowed to give up
+  // can still pass.
   "states",
 ] as const;
 export type StopReason = (typeof stopReasons)[number];
@@ -32,17 +43,18 @@ export interface LimitsOptions {
   readonly maxFrontier: number;
   /** Returns the memory limit that is exceeded, given the size of the search's tables. */
   readonly findFullMemory: (tableBytes: number) => MemoryLimit | null;
+  /** Tests whether the check is already over, for example because another search found a violation. */
   readonly hasEnded: () => boolean;
   readonly isInterrupted: () => boolean;
-  /** Is called from time to time, and may hold up the work while other work has its turn. */
+  /** Called from time to time. It may pause this work so that other work can run. */
   readonly awaitTurn: () => void | Promise<void>;
-  /** Is called whenever some work is told that it has reached a limit other than its size. */
+  /** Called whenever work is told to stop for any reason other than the state limit. */
   readonly onStop: (reason: StopReason) => void;
   readonly nowMs: () => number;
   readonly progress: ProgressReporter;
   /** Names the work in progress messages. */
   readonly label: string;
-  /** The size that the running search has last reported. It is all that remains of one that is abandoned. */
+  /** The last reported size of the running search, so that we can report it if the search is abandoned. */
   readonly reached: { states: number };
 }
 
@@ -140,7 +152,10 @@ export class Limits {
     if (stopReason !== null) throw new LimitReachedError(stopReason);
   }
 
-  /** From time to time, reports progress and yields to the event loop, where a request to stop may wait. */
+  /**
+   * From time to time, reports progress and yields to the event loop, so that a request to stop can
+   * arrive.
+   */
   async yieldIfDue(states?: number): Promise<void> {
     if (states !== undefined) this.options.reached.states = states;
     if (this.options.nowMs() - this.#yieldedMs < msBetweenYields) return;

@@ -1,4 +1,9 @@
-/** Grows typed arrays, and recognizes the errors that mean that a table cannot grow any more. */
+/**
+ * Grows typed arrays, and recognizes the errors that mean that a table cannot grow any more.
+ *
+ * A large search can hit a limit of V8, such as 2^24 entries in a `Map`. The search treats those errors
+ * like its memory limit: it stops and reports what it has found, instead of crashing.
+ */
 
 /** The greatest length of an array whose indexes all fit in an `Int32Array`. */
 const maxLength = 2 ** 31 - 1;

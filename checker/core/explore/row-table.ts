@@ -1,3 +1,11 @@
+/**
+ * The set of visited states, which is the largest data structure of a search.
+ *
+ * Each state is a short row of integers, such as [4, 9, 12, 3] (see components.ts). Adding a row
+ * returns its number, which is the same as before if the row is already present. The search spends most
+ * of its time here waiting for memory, so `addAll` prefetches.
+ */
+
 import { assertAddressable, ensureCapacity } from "./memory.ts";
 
 const chunkBits = 12;
@@ -5,8 +13,8 @@ const rowsPerChunk = 1 << chunkBits;
 const maxLoadFactor = 0.5;
 
 /**
- * The number of slots that are read ahead. The CPU forgets where their pages are if it reads many more. It
- * divides `rowsPerChunk`.
+ * The number of slots to prefetch at once. With many more, their pages drop out of the CPU's TLB before
+ * they are used. It must divide `rowsPerChunk`.
  */
 const readAhead = 128;
 
@@ -130,7 +138,7 @@ export class RowTable {
       const chunk = this.#chunks[first >> chunkBits]!;
       const offset = first & (rowsPerChunk - 1);
       for (let i = 0; i < count; i += 1) hashes[i] = this.#hash(chunk, (offset + i) * this.#width);
-      // As in `addAll`, this only lets the misses overlap.
+      // Prefetch the slots, as in `addAll`. The values are not used.
       for (let i = 0; i < count; i += 1) entries[i] = slots[hashes[i]! & mask]!;
       for (let i = 0; i < count; i += 1) {
         let slot = hashes[i]! & mask;

@@ -1,4 +1,10 @@
-/** The state of one breadth-first search, which the loop in bfs.ts updates. */
+/**
+ * Holds the data of one breadth-first search, which the loop in bfs.ts updates.
+ *
+ * States are identified by their number in `visited`. For each one we store only its parent, which is
+ * enough to rebuild a shortest counterexample: follow the parents from the violating state back to an
+ * initial one.
+ */
 
 import { CachedSystem } from "./cached-system.ts";
 import { CachedCanonicalizer } from "./canonicalizer.ts";

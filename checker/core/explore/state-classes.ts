@@ -5,8 +5,12 @@ import { IntegerList } from "./memory.ts";
 import type { RowTable } from "./row-table.ts";
 
 /**
- * Sorts the states of a search into classes, within which the local states have equal keys. Each state is classified
- * only once, although a growing graph is analyzed repeatedly, and for several properties.
+ * Evaluates a predicate on all states of a search, once for each class of states that it cannot tell
+ * apart.
+ *
+ * For example, "has a leader with a quorum" ignores timers and messages. If `keyOf` ignores them too,
+ * all states that differ only in those form one class. Each state is classified only once, although a
+ * growing graph is analyzed repeatedly, and for several properties.
  */
 export class StateClasses<LocalState, Shared> {
   /** The local states that stand for each class. */

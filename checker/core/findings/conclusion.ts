@@ -1,4 +1,10 @@
-/** Sums up the runs of a check as one *conclusion* for each property. */
+/**
+ * Combines the runs of a check into one *conclusion* for each property.
+ *
+ * Several methods may examine the same property. For example, a random search finds nothing, and an
+ * exhaustive search then shows that it holds. The conclusion has the best of those findings
+ * (best-finding.ts), and what the verdict needs to know about the other runs.
+ */
 
 import { compact, uniqBy } from "es-toolkit";
 
@@ -11,17 +17,20 @@ import type { MethodRun } from "./method.ts";
 import { isSuspicion, type Reason } from "./reasons.ts";
 
 export interface Conclusion {
-  /** The finding that says most. */
+  /** The most informative finding. */
   readonly finding: Finding;
   /** The run that made it, or undefined if no method has examined the property. */
   readonly run: MethodRun | undefined;
-  /** Signs that the property or its premise is violated, which no method has confirmed or cleared. */
+  /** Signs that the property or its prerequisite is violated, which no method has confirmed or cleared. */
   readonly suspicion: Reason | undefined;
-  /** Why the methods have not done all that they would have done, if so. */
+  /** Why the check stopped before its methods had finished, or null if it did not. */
   readonly stopReason: StopReason | null;
 }
 
-/** Concludes about the asked properties, in order, and then about any other invariant that is at risk. */
+/**
+ * Returns a conclusion for each requested property, and then for any other invariant that may be
+ * violated.
+ */
 export function drawConclusions(
   asked: readonly Property[],
   runs: readonly MethodRun[],
@@ -40,6 +49,7 @@ export function drawConclusions(
   });
 }
 
+/** Lists the invariants that some run found violated or suspect, even if nobody asked about them. */
 function listInvariantsAtRisk(runs: readonly MethodRun[]): Property[] {
   return runs
     .flatMap(({ findings }) => findings.map(({ property }) => findBest(property, runs)!))

@@ -1,4 +1,10 @@
-/** Defines what a simulation measures: the time until a leader is stable, with its uncertainty. */
+/**
+ * Defines the result of a simulation: the time until a leader is stable, with its uncertainty.
+ *
+ * An exhaustive search gives the worst case, which may be unbounded. An operator also wants to know the
+ * typical case, such as "half of the recoveries take under 1.2 s". This schema is part of the JSON
+ * report.
+ */
 
 import Type from "typebox";
 
@@ -17,7 +23,7 @@ export type Estimate = InferReadonly<typeof estimateSchema>;
 
 const nullableEstimateSchema = Type.Union([estimateSchema, Type.Null()]);
 
-/** Fewer runs than this say too little about the chance of so long a recovery. */
+/** The fewest runs from which we estimate the chance of a long recovery. */
 export const tailEndRuns = 10;
 
 /**
@@ -38,7 +44,10 @@ export const recoveryTimeEstimateSchema = strictObject({
       items: false,
     }),
   ),
-  /** The longest recovery that `tailEndRuns` runs reach, unless that is 0, and the chance of reaching it. */
+  /**
+   * The longest recovery time that at least `tailEndRuns` runs reach, and its chance. It is absent if
+   * that time is 0.
+   */
   tailEnd: Type.Optional(strictObject({ ms: amountSchema, chance: probabilitySchema })),
   /** From here to `stepDowns`, a field is null if it depends on runs that did not recover. */
   meanMs: nullableEstimateSchema,

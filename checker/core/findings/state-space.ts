@@ -1,4 +1,9 @@
-/** Defines the schema of a folded state space: all states of a search, sorted into a few boxes. */
+/**
+ * Defines the JSON schema of a state-space diagram: all states of a search, grouped into a few boxes.
+ *
+ * For example, a livelock appears as a loop of arrows between "no leader" and "leader at risk".
+ * exhaustive/progress/fold.ts builds the diagram.
+ */
 
 import Type from "typebox";
 
@@ -18,7 +23,7 @@ export const stateSpaceSchema = strictObject({
       leader: stringEnum("none", "atRisk", "stable"),
       /** Whether no leader is stable, and only members whose logs are too old to win have the highest term. */
       isStaleAhead: Type.Boolean(),
-      /** Whether a member is down or cut off. */
+      /** Whether a member is down or partitioned. */
       isMemberAway: Type.Boolean(),
       states: countSchema,
     }),

@@ -1,4 +1,11 @@
-/** Liveness and reachability checks on an explored graph. */
+/**
+ * Checks liveness and reachability on an explored graph. Nothing here is specific to Raft.
+ *
+ * A liveness property such as "eventually there is a leader" is violated by an infinite execution. In a
+ * finite graph, that is a _lasso_: a path into a cycle. The caller flags the _good_ states, such as
+ * those with a leader, and we look among the strongly connected components for a cycle that avoids
+ * them. The comments give each property's formula in temporal logic (CTL or LTL).
+ */
 
 import type { StateGraph } from "#checker/core/explore/graph.ts";
 import {

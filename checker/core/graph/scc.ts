@@ -1,4 +1,10 @@
-/** Computes strongly connected components without recursion, using 16 bytes of memory per state. */
+/**
+ * Computes strongly connected components (SCCs), and the queries that build on them.
+ *
+ * Every cycle lies within one SCC. So "can elections repeat forever?" becomes "does some SCC contain an
+ * election edge?". Graphs have millions of states, so the algorithm uses no recursion, and only 16
+ * bytes of memory per state.
+ */
 
 import { memoize } from "es-toolkit";
 
@@ -119,8 +125,8 @@ export function findSccs(
 /**
  * Memoizes `findSccs` by graph. Callers must not modify the result.
  *
- * Most labels lie on no cycle: a crash, for example, spends a budget. To exclude such edges changes no component,
- * and leaves their order valid. So most analyses of a graph share one decomposition.
+ * Most labels lie on no cycle: a crash, for example, spends a budget. Excluding such edges changes no
+ * component, and leaves their order valid. So most analyses of a graph share one decomposition.
  */
 export const findSccsCached = (graph: StateGraph, excludedLabels: number): SccDecomposition =>
   getSccCache(graph)(excludedLabels === 0 ? 0 : unionOfLabelsOnCycles(graph) & excludedLabels);

@@ -1,10 +1,12 @@
 /**
  * Judges whether a cycle depends on timeouts that collide again and again.
  *
- * If messages take time, a member can time out during another's election, and so split the vote. That is
- * a *collision* (see model/cluster/timers/collisions.ts). A search that picks the timeouts can repeat it forever,
- * but random timeouts might not. If nothing in the cycle is left to chance, it is a livelock as it stands.
- * Otherwise one cycle cannot tell, because another draw may end the livelock or merely lead to another cycle.
+ * If messages take time, a member can time out during another's election, and so split the vote. That
+ * is a *collision* (see model/cluster/timers/collisions.ts). A search that picks the timeouts can
+ * repeat it forever, but random timeouts might not. If no step of the cycle depends on a random
+ * timeout, it is a real livelock. Otherwise one cycle cannot tell, because another timeout may end the
+ * livelock or merely lead to another cycle. exhaustive/progress/forced-livelock.ts then decides by a
+ * search.
  */
 
 import { isEqual, omit } from "es-toolkit";
@@ -18,17 +20,21 @@ import { isMessageType } from "#model/raft/message.ts";
 import { hasElectionInFlight } from "./election.ts";
 import { hasLabel, type ModelExecution, type RandomCollisions } from "./ruling.ts";
 
-/** Returns null if a cycle of these steps has no collision, or leaves nothing to chance. */
+/**
+ * Returns whether a cycle's collisions are "certain" or only "possible". Returns null if it has none,
+ * or if no step depends on chance.
+ */
 export function findRandomCollisions(
   { cluster }: ModelExecution,
   steps: readonly ClusterStep[],
 ): RandomCollisions | null {
-  const suspects = steps.filter((step) => mayBeCollision(step, cluster));
-  if (suspects.length === 0) return null;
+  const candidates = steps.filter((step) => mayBeCollision(step, cluster));
+  if (candidates.length === 0) return null;
   if (!steps.some((step) => isLeftToChance(step, cluster))) return null;
 
-  // A module's own message may be a poll: like a pre-vote, it asks for support before a campaign.
-  return suspects.some((step) => isCollision(step, cluster)) ? "certain" : "possible";
+  // A module's custom message may act like a pre-vote, but we cannot be sure, so that is only
+  // "possible".
+  return candidates.some((step) => isCollision(step, cluster)) ? "certain" : "possible";
 }
 
 const isTimeout = hasLabel(edgeLabelFlags.timeout);
@@ -37,12 +43,13 @@ export const isCollision = (step: ClusterStep, { steps }: ClusterTransitionSyste
   isTimeout(step) && hasElectionInFlight(step.before.localStates, steps);
 
 /**
- * Like {@link isCollision}, but allows for a module that holds its elections in ways of its own:
+ * Like {@link isCollision}, but allows for a module that holds its elections with custom messages:
  *
  * - It may ask the others for their support on a tick that the model does not label as a timeout.
- * - It may count their answers in `own` instead of `votes`.
+ * - It may count their responses in `own` instead of `votes`.
  *
- * A harmless ping looks just the same, so such a step can only raise a doubt.
+ * A harmless ping looks just the same, so such a step can only leave the claim undecided, and never
+ * refute it.
  */
 function mayBeCollision(step: ClusterStep, { steps }: ClusterTransitionSystem): boolean {
   const members = step.before.localStates;
@@ -51,8 +58,8 @@ function mayBeCollision(step: ClusterStep, { steps }: ClusterTransitionSystem): 
   const mayAskForSupport = step.action.kind === "tick" && role !== "leader" && sendsOwnMessage;
   if (!isTimeout(step) && !mayAskForSupport) return false;
 
-  const mayCountAnswers = hasElectionInFlight(members, steps, ({ own, votes }) => [own, votes]);
-  return mayCountAnswers || hasElectionInFlight(members, steps);
+  const mayCountResponses = hasElectionInFlight(members, steps, ({ own, votes }) => [own, votes]);
+  return mayCountResponses || hasElectionInFlight(members, steps);
 }
 
 /** Tests whether another random timeout would have changed a step in a way that others could notice. */
@@ -70,6 +77,9 @@ function isLeftToChance(
   return new Set(outcomes.map(nodeStateKey)).size > 1;
 }
 
-/** Removes the fields of an action that say whether its timeout expires, and which new ones are drawn. */
+/**
+ * Removes the fields of an action that say whether its timeout expires, and which new timeouts are
+ * chosen.
+ */
 const withoutChance = (action: ClusterAction) =>
   omit({ fires: null, draws: null, ...action }, ["fires", "draws"]);

@@ -1,13 +1,15 @@
 /**
- * Judges claims that an execution has led into a dead end:
+ * Judges claims that an execution has led into a dead end, which is a state that the cluster cannot
+ * recover from:
  *
  * - A *deadlock*: time cannot pass any more, for example because every member is down.
  * - No stable leader can be reached any more.
  * - A *trap*: faults have stopped, and the cluster can never reach a goal, such as committing a write.
  *
  * One execution cannot show what never happens, so the judge visits the concrete states that can follow
- * (dead-end.ts). If terms grow, there are infinitely many. The judge then tries a few hundred, and confirms
- * the claim under an obligation that only a search with reductions can show (see `Obligation`).
+ * (dead-end.ts). If terms grow, there are infinitely many. The judge then tries a few hundred, and
+ * confirms the claim on condition that a search with reductions shows the rest (see `Obligation` in
+ * ruling.ts).
  */
 
 import { followWrite } from "#checker/core/properties/client-write.ts";
@@ -36,10 +38,13 @@ import {
   type Ruling,
 } from "./ruling.ts";
 
-/** If time has stopped, the states that follow should be finite, and the judge tries to visit them all. */
+/**
+ * If time has stopped, the states that follow should be finite in number, and the judge tries to visit
+ * them all.
+ */
 const maxStatesWithoutTime = 200_000;
 
-/** If time passes, they may be endless, so it visits only a few. */
+/** If time passes, terms can grow and the states may be infinite in number, so it visits only a few. */
 const maxStatesWithTime = 500;
 
 /**
@@ -71,13 +76,16 @@ export function judgeDeadlock(
     case "bounded":
       return refute(`the search ended at the limit ${found.bound}, so what follows is undecided`);
     case "open":
-      return doubtLargeDeadEnd();
+      return giveUpOnLargeDeadEnd();
     case "closed":
       return { outcome: "confirmed", claim, reason: timeDeadlockText, isViolation: false };
   }
 }
 
-/** Returns the violation that it is to stay in the last state forever, or null if that is none. */
+/**
+ * Returns a confirmation if staying in the last state forever violates the property, and otherwise
+ * null.
+ */
 function confirmFinalState(
   execution: ModelExecution,
   claim: TraceClaim,
@@ -108,10 +116,11 @@ export function judgeUnreachableLeader(
   const quorum = getQuorum(execution);
   const hasLeader = ({ localStates }: ClusterState) => hasLeaderWithQuorum(localStates, quorum);
 
-  // A leader is no way out, because it may be unstable. So we only note it, and go on.
-  let meetsLeader = hasLeader(path.state);
+  // Reaching a leader does not refute the claim, because that leader may be unstable. So we only note
+  // it, and leave the question of stability to the obligation.
+  let reachesLeader = hasLeader(path.state);
   function noteLeader({ after }: ClusterStep): boolean {
-    meetsLeader ||= hasLeader(after);
+    reachesLeader ||= hasLeader(after);
     return false;
   }
   const found = exploreDeadEnd(createConcreteCluster(setup), path.state, {
@@ -121,9 +130,9 @@ export function judgeUnreachableLeader(
   });
 
   if (found.outcome === "bounded") return refuteAtBound(found.bound, isLasso ? "trap" : "deadlock");
-  if (found.outcome === "open" && !isLasso) return doubtLargeDeadEnd();
+  if (found.outcome === "open" && !isLasso) return giveUpOnLargeDeadEnd();
   const confirmation = confirmLiveness(claim, property);
-  if (found.outcome === "closed" && !meetsLeader) return confirmation;
+  if (found.outcome === "closed" && !reachesLeader) return confirmation;
   return { ...confirmation, obligation: "leaderIsUnreachable" };
 }
 
@@ -167,5 +176,5 @@ export function judgeTrap(execution: ModelExecution, name: string, goal: Recover
 const refuteAtBound = (bound: string, deadEnd: "deadlock" | "trap"): Rejection =>
   refute(`the limit ${bound} disables the steps that follow, so there is no ${deadEnd}`);
 
-const doubtLargeDeadEnd = (): Rejection =>
+const giveUpOnLargeDeadEnd = (): Rejection =>
   doubt(`more than ${maxStatesWithoutTime.toLocaleString("en")} states can follow its steps`);

@@ -1,6 +1,10 @@
 /**
- * Looks for a way out of a state that a search took for a dead end. A state can seem to be one only
- * because a bound of the model, such as the capacity of a channel, disables the step that leads on.
+ * Checks whether a state that a search took for a dead end really is one, by visiting what can follow
+ * it.
+ *
+ * The caller says which steps count as a way out: for a deadlock, any step on which time passes. A
+ * state can also look stuck only because a bound of the model, such as the capacity of a channel,
+ * disables the next step. A real cluster would go on, so we report that case separately.
  */
 
 import { clusterStateKey } from "#model/cluster/cluster.ts";
@@ -20,13 +24,16 @@ export type DeadEndResult =
   | { readonly outcome: "bounded"; readonly bound: string };
 
 interface DeadEndOptions {
-  /** The labels of the steps to leave out. */
+  /** The labels of the steps to skip. */
   readonly excludedLabels: number;
   readonly isWayOut: (step: ClusterStep) => boolean;
   readonly maxStates: number;
 }
 
-/** Visits the states that can follow `start`. It goes depth first, since bounds are reached late. */
+/**
+ * Visits the states that can follow `start`. It goes depth first, because a bound is usually reached
+ * only after many steps.
+ */
 export function exploreDeadEnd(
   cluster: ClusterTransitionSystem,
   start: ClusterState,

@@ -1,6 +1,9 @@
 /**
- * Decides whether an election is under way, as model/cluster/timers/collisions.ts defines it. This deliberately
- * repeats the searches' test, because a mistake in a shared one would turn split votes into a livelock.
+ * Decides whether an election is under way, as model/cluster/timers/collisions.ts defines it.
+ *
+ * A timeout during an election can split the vote, and a cycle of split votes is not a livelock if
+ * random timeouts would end it. The searches have their own version of this test. We deliberately
+ * repeat it, because a bug in a shared one would make the judge confirm such a cycle.
  */
 
 import { isEqual } from "es-toolkit";
@@ -12,6 +15,7 @@ import { isMessageType, type Message } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
 
 const voteTypes = ["MsgVote", "MsgVoteResp", "MsgPreVote", "MsgPreVoteResp"];
+/** The most messages that we deliver on trial, in case a module's members keep responding to each other. */
 const maxDeliveries = 200;
 
 const viewElection = ({ term, role, vote, lead, votes }: NodeState): unknown => [
@@ -21,7 +25,14 @@ const viewElection = ({ term, role, vote, lead, votes }: NodeState): unknown => 
   role === "follower" ? lead : votes,
 ];
 
-/** @param view - What a module's own messages must change to count as an election. */
+/**
+ * Tests whether a message in flight belongs to an election. For etcd's messages, the type and term show
+ * that. For a module's custom messages, we deliver everything on trial and see whether an election
+ * advances.
+ *
+ * @param view - Selects the part of a node that must change for a message to count as part of an
+ *   election.
+ */
 export function hasElectionInFlight(
   members: readonly Member[],
   steps: StepCache,

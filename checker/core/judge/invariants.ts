@@ -1,4 +1,10 @@
-/** Runs the definitions of invariants over a concrete execution. This code also runs in a browser. */
+/**
+ * Checks invariants along one concrete execution, step by step.
+ *
+ * A search tests most invariants on single states. Here we also keep their full history, so we notice,
+ * for example, that n2 is elected in a term that n1 led ten steps earlier. The playground runs this
+ * file in a browser, so it must not import anything from Node.js.
+ */
 
 import { History } from "#checker/core/properties/history.ts";
 import {
@@ -35,26 +41,26 @@ export function findViolations(
   invariants: readonly ClusterInvariant[],
 ): Violation[] {
   const violations: Violation[] = [];
-  function judgeMoment(step: number, moment: Moment): void {
+  function checkPosition(step: number, position: Position): void {
     for (const invariant of invariants) {
       if (violations.some((known) => known.invariant === invariant)) continue;
-      const failure = findFailure(invariant, moment);
+      const failure = findFailure(invariant, position);
       if (failure !== null) violations.push(describeViolation(cluster, invariant, step, failure));
     }
   }
 
-  let moment = observeStart(cluster, initial, invariants);
-  judgeMoment(0, moment);
+  let position = observeStart(cluster, initial, invariants);
+  checkPosition(0, position);
   for (const [index, step] of steps.entries()) {
     if (violations.length === invariants.length) break;
-    moment = observeStep(cluster, moment, step);
-    judgeMoment(index + 1, moment);
+    position = observeStep(cluster, position, step);
+    checkPosition(index + 1, position);
   }
   return violations;
 }
 
-/** One state of an execution, with all that an invariant can see there. */
-interface Moment {
+/** A position in an execution: its state, and everything that an invariant can see there. */
+interface Position {
   readonly state: ClusterState;
   readonly observed: {
     readonly localStates: readonly ObservableMemberState[];
@@ -69,7 +75,7 @@ function observeStart(
   cluster: ObservedCluster,
   state: ClusterState,
   invariants: readonly ClusterInvariant[],
-): Moment {
+): Position {
   const localStates = state.localStates.map((member, i) => cluster.observe(i, member));
   return {
     state,
@@ -81,9 +87,9 @@ function observeStart(
 
 function observeStep(
   cluster: ObservedCluster,
-  previous: Moment,
+  previous: Position,
   { action, sent, after: state }: ClusterStep,
-): Moment {
+): Position {
   const membersBefore = previous.observed.localStates;
   const localStates = state.localStates.map((member, i) =>
     member === previous.state.localStates[i] ? membersBefore[i]! : cluster.observe(i, member),
@@ -103,7 +109,7 @@ function observeStep(
 
 function findFailure(
   { checkState, checkTransition, history: historyRule }: ClusterInvariant,
-  { observed, membersBefore, history }: Moment,
+  { observed, membersBefore, history }: Position,
 ): InvariantFailure | string | null {
   const inHistory = historyRule && history.violations.get(historyRule);
 

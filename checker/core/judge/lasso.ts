@@ -1,15 +1,16 @@
 /**
  * Judges the claim that an execution violates a progress property by going on forever.
  *
- * Such a trace is a *lasso*: a path, and then a cycle. For example, a
- * stale member deposes the leader, another member wins, and the stale one deposes that leader too. The
- * claim stands if the answer to three questions is yes:
+ * Such a trace is a *lasso*: a path, and then a cycle. For example, a member with a stale log forces
+ * the leader to step down, another member wins, and the stale one disrupts that leader too. The claim
+ * stands if the answer to three questions is yes:
  *
  * 1. Would repeating the cycle violate the property? For liveness, the cycle must also be *fair*: time
  *    passes on it, and no fault occurs.
  * 2. Can it be repeated forever, although its terms grow? (cycle.ts)
- * 3. Can it do without endless bad luck with the random timeouts? If the cycle alone does not show
- *    that, the ruling says so, and a search must (collisions.ts).
+ * 3. Does it go on even with random timeouts, instead of needing the same split vote forever? If the
+ *    cycle alone does not show that (collisions.ts), the ruling says so, and a further search must
+ *    decide.
  */
 
 import { repeatCycle } from "#checker/core/properties/growing-cycle.ts";
@@ -50,9 +51,12 @@ import {
 type Evidence =
   | "nothing"
   | "violation"
-  /** Time passes under one leader. That is time without a stable leader only if it can be deposed. */
+  /**
+   * Time passes under one leader. That counts as time without a stable leader only if that leader can
+   * still be lost.
+   */
   | "timeUnderOneLeader"
-  /** A client's write stays pending. What is required for it depends on when it was submitted. */
+  /** A client's write stays pending. Whether that is a violation depends on when it was submitted. */
   | "pendingWrite"
   /** The cycle is fair. The property is violated if no stable leader can be reached from it. */
   | "fairCycle";
@@ -132,7 +136,7 @@ function examineIteration(
   steps: Iteration,
   property: LivenessProperty,
 ): Evidence {
-  // A count is stated for every execution, so its cycle need not be fair.
+  // A bound on a count applies to every execution, so its cycle need not be fair.
   if (property?.kind === "progress" && property.expectation === "boundedCount")
     return violatesIf(steps.some(hasLabel(property.label)));
 
@@ -148,7 +152,7 @@ function examineIteration(
 
 const violatesIf = (condition: boolean): Evidence => (condition ? "violation" : "nothing");
 
-/** A user's condition may read terms, so it must also stay false as they grow. */
+/** Tests whether a user's `eventually` stays false. It may read terms, so we also test it as they grow. */
 function staysFalse(
   { cluster, path }: ModelExecution,
   steps: Iteration,
@@ -191,8 +195,9 @@ function examineFairIteration(
 }
 
 /**
- * Tests whether there is a leader, and all of its members advance in an iteration. If a leader keeps
- * appending entries, its followers may never have its whole log, although each entry reaches them.
+ * Tests whether there is a leader, and all members connected to it advance during an iteration. That is
+ * not a violation: if a leader keeps appending entries, its followers may never have its whole log,
+ * although each entry reaches them.
  */
 function keepsUp(
   steps: Iteration,

@@ -1,6 +1,9 @@
 /**
- * Names the plainest cause of a missing leader. If two of four voters stay down, the other two ask for
- * votes forever. That looks like a livelock, but no change to Raft or to its timers would end it.
+ * Reports a lost quorum as the cause of a progress violation.
+ *
+ * If two of four voters stay down, the other two ask for votes forever. That looks like a livelock, but
+ * no change to Raft or to its timers would end it. The user should read "only 2 of 4 voters are
+ * running" instead.
  */
 
 import { maxBy } from "es-toolkit";
@@ -15,8 +18,8 @@ import { getQuorum, type Confirmation, type ModelExecution } from "./ruling.ts";
 type QuorumTest = (ids: readonly number[], voters: readonly number[]) => boolean;
 
 /**
- * Replaces the reason for a violation of progress by one such as "only 2 of 4 voters are running", if every
- * member lacks a quorum in all the states that last: those of the cycle, or else the final one.
+ * Replaces the reason for a violation of progress by one such as "only 2 of 4 voters are running", if
+ * every member lacks a quorum in all states of the cycle, or in the final state if there is no cycle.
  */
 export function withLostQuorum(
   execution: ModelExecution,
@@ -24,7 +27,8 @@ export function withLostQuorum(
   property: Property | null,
 ): Confirmation {
   const { kind, cycle } = ruling.claim;
-  // A leader that fails to resign is at fault, and a finite worst case says nothing about what lasts.
+  // EventuallyResigns is about exactly this situation, so a lost quorum does not explain its violation.
+  // And a finite worst case has no states that last forever.
   if (property?.kind !== "progress" || property === eventuallyResigns) return ruling;
   if (!ruling.isViolation || (kind !== "lasso" && kind !== "deadlock")) return ruling;
 
@@ -34,7 +38,8 @@ export function withLostQuorum(
   // A member that has panicked is down because of the variant, and a count of voters would hide that.
   if (state.localStates.some(({ panic }) => panic !== null)) return ruling;
 
-  // Without CheckQuorum, a leader stays in office.
+  // Without CheckQuorum, a leader keeps its role after losing its quorum. What it lacks is then a
+  // quorum to commit.
   const hasLeader = lasting.flat().some(({ up, node }) => up && node.role === "leader");
   const purpose = hasLeader ? "commit" : "elect";
   const isQuorum: QuorumTest = (ids, voters) =>
@@ -46,10 +51,13 @@ export function withLostQuorum(
   return { ...ruling, lacksQuorum: true, reason: `${shortages[0]}, so no leader can ${effect}` };
 }
 
-/** Returns null if some running voter is connected to a quorum of the membership that it knows. */
+/**
+ * Describes the lack of a quorum, for the member that reaches the most voters. Returns null if some
+ * running voter is connected to a quorum of the membership that it knows.
+ */
 function describeShortage(members: readonly Member[], isQuorum: QuorumTest): string | null {
   const everyId = members.map(({ node }) => node.id);
-  const lacks = members
+  const shortfalls = members
     .filter(({ up, node }) => up && isVoterIn(viewMembership(node), node.id))
     .map((member) =>
       (viewMembership(member.node)?.voterSets ?? [everyId])
@@ -63,10 +71,13 @@ function describeShortage(members: readonly Member[], isQuorum: QuorumTest): str
         }))
         .find(({ reached, voters }) => !isQuorum(reached.toSorted(), voters)),
     );
-  if (lacks.length === 0) return "no voter is running";
-  if (lacks.includes(undefined)) return null;
+  if (shortfalls.length === 0) return "no voter is running";
+  if (shortfalls.includes(undefined)) return null;
 
-  const { noun, voters, running, reached } = maxBy(lacks, (lack) => lack!.reached.length)!;
+  const { noun, voters, running, reached } = maxBy(
+    shortfalls,
+    (shortfall) => shortfall!.reached.length,
+  )!;
   const share = ({ length }: readonly number[]) => `${length} of ${voters.length} ${noun}`;
   return isQuorum(running.toSorted(), voters)
     ? `no member reaches more than ${share(reached)}, including itself`

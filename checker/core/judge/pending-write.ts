@@ -1,8 +1,11 @@
 /**
- * Judges whether an execution leaves a client's write pending forever, which violates EventuallyCommitted.
+ * Judges whether an execution leaves a client's write pending forever, which violates
+ * EventuallyCommitted.
  *
- * A search keeps the history of that write in its states, but a trace has only the step "propose" and
- * what follows it. So we rebuild the history from those steps. properties/client-write.ts defines it.
+ * For example, a follower forwards the write, and the leader never appends it. A search tracks what has
+ * become of the write (its `WriteHistory`) in its states, but a trace has only the step "propose" and
+ * what follows it. So we rebuild the history from those steps. properties/client-write.ts defines what
+ * must happen to a write.
  */
 
 import type { WriteHistory } from "#model/cluster/environment.ts";
@@ -72,8 +75,9 @@ function noteJointRequests({ setup, path }: ModelExecution, state: ClusterState)
 }
 
 /**
- * Confirms that a pending write is a violation. A leader that lasts must commit what it has
- * appended, which the execution shows by itself. Anything more is required only under an obligation.
+ * Confirms that a pending write is a violation. A leader that keeps its quorum must commit what it has
+ * appended, and the execution alone shows that it does not. In any other case, the write had to commit
+ * only if the cluster had settled before it, so the ruling leaves that as an obligation for a search.
  */
 export function confirmPendingWrite(
   execution: ModelExecution,

@@ -1,4 +1,10 @@
-/** Defines what the judge is given, and what it answers. */
+/**
+ * Defines the input of the judge (an execution), and its result (a _ruling_).
+ *
+ * A ruling confirms a claim, refutes it ("the cycle cannot be repeated more than 3 times"), or leaves
+ * it undecided. A confirmation can be conditional: it may carry an {@link Obligation} that a search
+ * still has to show.
+ */
 
 import type { ProgressProperty } from "#checker/core/properties/progress-properties.ts";
 import {
@@ -19,7 +25,7 @@ export interface ModelExecution {
   readonly path: Path;
 }
 
-/** Returns the quorums that the execution's variant declares, if it has its own. */
+/** Returns the quorum rule that the execution's variant declares, or undefined if it uses majorities. */
 export const getQuorum = ({ setup }: ModelExecution) => findDeclaredQuorum(setup.variant.rules);
 
 /** Returns a test for the steps that have any of these label bits. */
@@ -42,37 +48,45 @@ export interface Confirmation extends Pick<Trace, "claim" | "reason"> {
   /** Whether `reason` names the stall of a leader as the cause. */
   readonly namesStall?: true;
   readonly obligation?: Obligation;
-  /** If present, the claim stands only once a search has shown that no draw ends the violation. */
+  /**
+   * If present, the claim stands only once a search has shown that no random timeout ends the
+   * violation.
+   */
   readonly randomCollisions?: RandomCollisions;
 }
 
-/** Whether timeouts collide in a cycle that has random draws. A module's own messages can leave that open. */
+/**
+ * Whether timeouts collide in a cycle that depends on chance. With a module's custom messages, we may
+ * not be sure.
+ */
 export type RandomCollisions = "certain" | "possible";
 
 /**
- * A statement about all that can follow an execution, which its claim needs too. If terms grow, there
- * are infinitely many such states. So only a search with reductions can show it, and must be trusted.
+ * A proof obligation: a statement about all continuations of an execution, which its claim also needs.
+ * If terms grow, there are infinitely many such states. Only a search with reductions can cover them
+ * (see ../obligations.ts), so the judge has to trust that search.
  */
 export type Obligation =
   /** No execution reaches the goal of a trap. */
   | "goalIsUnreachable"
   /** No execution reaches a stable leader. */
   | "leaderIsUnreachable"
-  /** The leader of the cycle can always be deposed. */
+  /** The leader of the cycle is not stable: it can always be forced to step down. */
   | "leaderIsUnstable"
   /** The cluster had settled when the client submitted its write. */
   | "clusterHadSettled"
-  /** It had settled, and only a fault could have deposed its leader. */
+  /** The cluster had settled, and only a fault could have removed its leader. */
   | "leaderWasStable";
 
 export interface Rejection {
-  /** "refuted": the execution does not show the claim. "undecided": it may. */
+  /** "refuted": the execution does not show the claim. "undecided": the judge could not tell. */
   readonly outcome: "refuted" | "undecided";
   /** A clause that can follow "but", such as "the cycle cannot be repeated more than 3 times". */
   readonly objection: string;
 }
 
 export const refute = (objection: string): Rejection => ({ outcome: "refuted", objection });
+/** Rejects a claim as undecided: it may be true, but the execution is not enough to show that. */
 export const doubt = (objection: string): Rejection => ({ outcome: "undecided", objection });
 
 export function confirmLiveness(claim: TraceClaim, property: LivenessProperty): Confirmation {

@@ -1,6 +1,9 @@
 /**
- * Names a leader's stall as the cause of an election. "1 election round was started" is true of such a
- * counterexample, but whoever asks about a stall wants to know that the stall is what did it.
+ * Reports a paused leader as the cause of an election.
+ *
+ * In a scenario that pauses the leader, the plain message of a counterexample is "1 election round was
+ * started". The user wants to know whether the pause caused it, so we add "because the leader stalled
+ * for 2 s and a follower timed out waiting for its heartbeat".
  */
 
 import type { Property } from "#checker/core/properties/properties.ts";

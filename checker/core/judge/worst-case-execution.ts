@@ -1,8 +1,8 @@
 /**
- * Judges an execution that is offered as a worst case, such as "3 election rounds".
+ * Judges an execution that is claimed to be a worst case, such as "3 election rounds".
  *
- * The judge only measures it. That no other execution is worse is a statement about all of them, which no
- * single one can show.
+ * The judge only counts the rounds or ticks of this execution. That no other execution is worse cannot
+ * be seen from one of them, so that part rests on the search.
  */
 
 import type { WorstCaseProperty } from "#checker/core/properties/progress-properties.ts";

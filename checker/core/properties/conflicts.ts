@@ -1,6 +1,9 @@
 /**
- * The ways in which two facts of an execution can contradict each other, such as two leaders of one term.
- * Each function words its conflict, or returns null if there is none. invariants.ts says which facts to compare.
+ * Detects and describes the ways in which two facts of an execution can contradict each other.
+ *
+ * For example, "n1 leads term 5" and "n2 leads term 5" give the message "n1 and n2 are both leaders in
+ * term 5". Each `describe` function returns such a message, or null if the facts agree. It also lists
+ * the members involved, so that a report can highlight them. invariants.ts says which facts to compare.
  */
 
 import { uniq } from "es-toolkit";
@@ -29,6 +32,7 @@ export const isSameLeadership = (a: LogInTerm, b: LogInTerm): boolean =>
 const nameBoth = (a: LogInTerm, b: LogInTerm): Phrase =>
   a.id === b.id ? phrase`two states of ${a}` : phrase`${a} and ${b}`;
 
+/** Notes in a message that the two facts never held in the same state. */
 export const atDifferentTimes = (conflict: InvariantFailure | null): InvariantFailure | null =>
   conflict && { ...conflict, reason: phrase`${conflict.reason}, at different times` };
 
@@ -52,6 +56,7 @@ export function describeTwoLeaders(a: LogInTerm, b: LogInTerm): InvariantFailure
   return { reason, involvedMembers: [asLeader(a), asLeader(b)] };
 }
 
+/** LeaderAppendOnly: describes how a leader has lost or changed an entry during its term. */
 export function describeChangeByLeader(
   earlier: LogInTerm,
   later: LogInTerm,
@@ -70,7 +75,7 @@ export function describeChangeByLeader(
   };
 }
 
-/** Describes the entries up to index `to` that a log has lost or changed, from `index` on, or returns null. */
+/** Describes the first entry up to index `to` that a log has lost or changed, or returns null. */
 function describeLostEntries(before: RaftLog, after: RaftLog, to = Infinity) {
   const changed = findFirstLogConflict(before, after, to);
   if (changed !== undefined) {
@@ -84,7 +89,10 @@ function describeLostEntries(before: RaftLog, after: RaftLog, to = Infinity) {
   return { index: newEnd + 1, text: `its last index decreased from ${oldEnd} to ${newEnd}` };
 }
 
-/** Two logs must not have the same term at one index, and differ there or at a lower one. */
+/**
+ * LogMatching: describes two logs that have the same term at one index, but differ there or at a lower
+ * one.
+ */
 export function describeMismatch(a: LogInTerm, b: LogInTerm): InvariantFailure | null {
   const differing = findFirstLogConflict(a.log, b.log, Infinity);
   if (differing === undefined) return null;
@@ -105,6 +113,7 @@ export function describeMismatch(a: LogInTerm, b: LogInTerm): InvariantFailure |
 /** A log whose entries from `firstRequest` on hold requests that its leader has just accepted. */
 export type ExtendedLog = LogInTerm & { readonly firstRequest: number };
 
+/** LogMatching: describes a leader that gives a new request the index and term of an earlier one. */
 export function describeReusedIndex(
   earlier: LogInTerm,
   later: ExtendedLog,
@@ -127,12 +136,19 @@ export interface CommitOrLeader {
   readonly member: CommittedLog;
 }
 
+/**
+ * LeaderCompleteness: describes a leader that lacks an entry which was committed before its leadership
+ * ended.
+ */
 export function describeIncompleteLeader(
   { kind, member: leader }: CommitOrLeader,
   committer: CommittedLog,
 ): InvariantFailure | null {
-  const isBound = kind === "leader" ? leader.term >= committer.term : leader.term > committer.term;
-  const index = isBound ? findMissingEntry(leader.log, committer.log, committer.commit) : null;
+  const mustHaveEntries =
+    kind === "leader" ? leader.term >= committer.term : leader.term > committer.term;
+  const index = mustHaveEntries
+    ? findMissingEntry(leader.log, committer.log, committer.commit)
+    : null;
   if (index === null) return null;
   const leads = kind === "leader" ? "leads" : "has led";
   return {
@@ -144,6 +160,7 @@ export function describeIncompleteLeader(
   };
 }
 
+/** StateMachineSafety: describes two members that have committed different entries at one index. */
 export function describeConflictingCommits(
   a: CommittedLog,
   b: CommittedLog,
@@ -160,6 +177,7 @@ export type Vote = Pick<ObservableMemberState, "id" | "term" | "vote">;
 
 export const noVote = 0;
 
+/** VoteOncePerTerm: describes a member that has changed or lost its vote within a term. */
 export function describeChangedVote(
   earlier: Vote,
   { id: member, term, vote }: Vote,
@@ -175,6 +193,7 @@ export function describeChangedVote(
   };
 }
 
+/** CommittedEntriesSurvive: describes a member that has lost or changed an entry that it had committed. */
 export function describeLostCommit(
   earlier: CommittedLog,
   later: CommittedLog,

@@ -1,7 +1,11 @@
 /**
- * The past of an execution, as far as invariants need it. Raft's safety properties speak of what has
- * ever happened, and a state does not show that: leaders step down, entries are overwritten, and a
- * restart may forget the commit index.
+ * Records the past of an execution, as far as invariants need it.
+ *
+ * Raft's safety properties speak of what has ever happened, and a state does not show that: leaders
+ * step down, entries are overwritten, and a restart may forget the commit index. So each invariant can
+ * have a {@link HistoryRule}, which extracts _facts_ from steps, and compares each new fact with the
+ * earlier ones. ElectionSafety, for example, records "n1 has led term 5", and finds a conflict when "n2
+ * has led term 5" arrives.
  */
 
 import type { ObservableMemberState } from "#model/cluster/member.ts";
@@ -17,7 +21,7 @@ export interface ObservedStep<State = ObservableMemberState> {
   readonly after: State;
   /** The messages that the member sent, whether or not they arrive. */
   readonly sent: readonly Message[];
-  /** In an initial state, the member that this one takes for the leader of its term. */
+  /** In an initial state, the member that this one believes to be the leader of its term. */
   readonly lead?: NodeId | undefined;
 }
 
@@ -33,20 +37,21 @@ export interface HistoryRule<Fact extends object = object> {
 
 const noViolations: ReadonlyMap<HistoryRule, InvariantFailure> = new Map();
 
-/** The facts that some rules have noted. It is immutable, so executions share their common past. */
+/** The facts that some rules have recorded. It is immutable, so executions can share their common past. */
 export class History {
   private constructor(
     private readonly rules: readonly HistoryRule[],
     /** The facts of each rule, oldest first. */
     readonly facts: readonly (readonly object[])[],
-    /** Describes how the last step, or else the initial state, violates each rule that it does. */
+    /** For each rule that the last step (or the initial state) violates, a description of the violation. */
     readonly violations = noViolations,
   ) {}
 
   /**
    * Returns the past that an initial state shows. Nothing else is assumed to have happened.
    *
-   * @param pastNodes - Say whom each member took for the leader, and what it had committed.
+   * @param pastNodes - For each member, which leader it knew and what it had committed before the
+   *   initial state.
    */
   static begin(
     invariants: readonly { readonly history?: HistoryRule }[],
@@ -58,7 +63,8 @@ export class History {
       rules,
       rules.map(() => []),
     );
-    // Whatever a member in a lower term knows, it may have known first.
+    // Record the members in order of their terms: what a member in a lower term knows may have happened
+    // first.
     const ordered = members.toSorted((a, b) => a.term - b.term);
     return empty.extend(
       ordered.map((member) => {

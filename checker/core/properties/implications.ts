@@ -1,9 +1,14 @@
 /**
- * Says which property implies which. A property that implies another one, its premise, is said to
- * presuppose it. Three rules follow, and no other file states them for a particular property:
- * - A check decides the premise too, and the property holds only if that does (`withPremises`).
- * - A counterexample to the premise is one to the property (`isRefutedBy`).
- * - Whoever skips the premise skips the property (check/plan.ts).
+ * Lists the properties that have a _prerequisite_ (`premise` below): another property that must hold
+ * too.
+ *
+ * For example, ElectionRounds:8 would hold trivially in a cluster that never campaigns. So it also
+ * requires EventuallyStableLeader. Three rules follow, and no other file states them for a particular
+ * property:
+ * - A check decides the prerequisite too, and the property holds only if that does
+ *   (`withPrerequisites`).
+ * - A counterexample to the prerequisite is also one to the property (`isRefutedBy`).
+ * - Skipping the prerequisite skips the property (model-check/check/plan.ts).
  */
 
 import { isEqual, uniq } from "es-toolkit";
@@ -13,10 +18,10 @@ import { eventuallyStableLeader } from "./progress-properties.ts";
 import { isWorstCase, submitsWrite, type Property } from "./properties.ts";
 
 interface Implication {
-  /** Selects the properties that imply `premise`. */
+  /** Selects the properties that have this prerequisite. */
   readonly concerns: (property: Property) => boolean;
   readonly premise: Property;
-  /** Selects the counterexamples to the premise that leave those properties open. */
+  /** Selects the counterexamples to the prerequisite that do not refute those properties. */
   readonly exempts?: (counterexample: Trace) => boolean;
 }
 
@@ -24,11 +29,16 @@ const implications: readonly Implication[] = [
   // A cluster that never elects anyone would otherwise meet every limit, such as ElectionRounds:8.
   { concerns: ({ kind }) => kind === "counter", premise: eventuallyStableLeader },
   { concerns: isWorstCase, premise: eventuallyStableLeader },
-  // Nor would it ever fail to commit under a stable leader. But a variant may commit without a majority.
+  // Without a stable leader, no write would have to commit. But EventuallyStableLeader also demands a
+  // majority, and a variant may commit without one, so a leader that only lacks a majority refutes
+  // nothing.
   { concerns: submitsWrite, premise: eventuallyStableLeader, exempts: keepsLeader },
 ];
 
-/** Tests whether a cycle has a leader that lasts, undisturbed, and so can only lack a majority. */
+/**
+ * Tests whether a cycle has an unchanging leader. It can then violate EventuallyStableLeader only by
+ * lacking a majority.
+ */
 function keepsLeader({ claim, steps }: Trace): boolean {
   if (claim.cycle === undefined) return false;
   const [first, ...others] = steps.slice(claim.cycle.firstStep - 1);
@@ -42,11 +52,11 @@ const findImplication = (property: Property): Implication | undefined =>
 export const findPrerequisite = (property: Property): Property | undefined =>
   findImplication(property)?.premise;
 
-/** Adds the properties that these presuppose. */
+/** Returns these properties together with their prerequisites. */
 export const withPrerequisites = (properties: readonly Property[]): readonly Property[] =>
   uniq([...properties, ...properties.flatMap((property) => findPrerequisite(property) ?? [])]);
 
-/** Tests whether a counterexample to another property, its premise, refutes this one too. */
+/** Tests whether a violation of another property refutes this one too, because that is its prerequisite. */
 export function isRefutedBy(
   property: Property,
   violation: { readonly property: Property; readonly trace: Trace },

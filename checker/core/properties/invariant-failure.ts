@@ -1,4 +1,10 @@
-/** What a built-in invariant reports. It knows the members only by their IDs. */
+/**
+ * Defines the message with which a built-in invariant reports a violation.
+ *
+ * An invariant knows members only by their IDs, but the user should read their names. So it returns a
+ * {@link Phrase} with placeholders, which becomes "member 1 leads term 5" or "n1 leads term 5" when it
+ * is formatted.
+ */
 
 import type { InvolvedMember } from "#traces/format/involved-member.ts";
 
@@ -15,7 +21,7 @@ export interface InvariantFailure {
 export const phrase = (texts: TemplateStringsArray, ...values: Phrase[]): Phrase =>
   texts.map((text, i) => (i === 0 ? text : [values[i - 1]!, text]));
 
-/** Returns the reason that an invariant gives. One that names no members gives a plain text. */
+/** Formats the message of a violation. An invariant that names no members may give a plain string. */
 export function formatInvariantFailure(
   failure: InvariantFailure | string,
   nameMember = (id: number) => `member ${id}`,

@@ -1,13 +1,15 @@
 /**
  * Decides whether a cluster's joint consensus must end after a client's write.
  *
- * A change of several voters at once first enters *joint consensus*, in which both the old and the new
- * voters must agree. If it was requested with `autoLeave`, the leader leaves that state by itself. Without
- * it, the change is *manual*, and the cluster rightly stays joint until someone asks it to leave.
+ * Under EventuallyCommitted, a cluster that stays in joint consensus forever may be a bug or may be
+ * correct. A change of several voters at once first enters *joint consensus*, in which both the old and
+ * the new voters must agree. If it was requested with `autoLeave`, the leader leaves that state by
+ * itself. Without it, the change is *manual*, and the cluster rightly stays joint until someone asks it
+ * to leave.
  *
- * With the built-in rules, the entry in the log says which it is. But a module may lose `autoLeave` on the
- * way from the request to the log, which is just the bug that we want to find. So for a module, we also
- * look at what was requested.
+ * With the built-in rules, the entry in the log says which it is. But a module may lose `autoLeave` on
+ * the way from the request to the log, which is just the bug that we want to find. So for a module, we
+ * also look at what was requested.
  */
 
 import type { ClusterAction } from "#model/cluster/actions.ts";
@@ -36,7 +38,8 @@ export function mustEndJoint(
   if (leaders.length === 0) return false;
   if (leaders.some(({ node }) => awaitsAutoLeave(node.log, node.applied))) return true;
 
-  // The entry says that the change is manual. A module is believed only if a request agrees.
+  // The entry says that the change is manual. For a module, we trust that only if a manual change was
+  // requested.
   return variant.rules.module !== undefined && !mayHaveBeenManual(scenario, shared);
 }
 
@@ -51,7 +54,7 @@ function mayHaveBeenManual(
   { steps = [], cluster = [] }: Scenario,
   shared: ClusterEnvironment,
 ): boolean {
-  // The scenario allows arbitrary changes, and any of those that were requested may be the one.
+  // The scenario allows arbitrary changes, and a manual one has been requested.
   if (shared.hasManualJoint) return true;
 
   // The scenario plans its changes. They come one after the other, so only the last joint one counts.
@@ -76,8 +79,8 @@ interface EffectOfRequest extends SharedEffect {
 }
 
 /**
- * Makes a cluster remember, as `hasManualJoint`, whether a manual change has been requested. That splits
- * its states, so it is done only where it is read: if a module can be asked for arbitrary changes.
+ * Makes a cluster remember, as `hasManualJoint`, whether a manual change has been requested. That adds
+ * states, so it is done only where it is read: if a module can be asked for arbitrary changes.
  */
 export function followJointRequests(
   { variant, scenario }: ModelSetup,

@@ -1,6 +1,12 @@
 /**
- * Compares logs, for the properties. This deliberately duplicates the model's accessors, so that a bug in
- * those cannot mask a violation.
+ * Compares the logs of two members, for the properties.
+ *
+ * A log is stored as _runs_ of entries with the same term, after a compacted `base`. The runs `[{ term:
+ * 2, last: 5 }, { term: 3, last: 6 }]` mean that the entries up to index 5 have term 2, and entry 6 has
+ * term 3.
+ *
+ * This file deliberately duplicates the model's accessors, so that a bug in those cannot mask a
+ * violation.
  */
 
 import { isEqual } from "es-toolkit";
@@ -77,6 +83,9 @@ export function findMissingEntry(log: RaftLog, source: RaftLog, to = Infinity): 
   return end < Math.min(to, lastEntryIndexOfLog(source)) ? end + 1 : null;
 }
 
-/** Tests whether the first log has every entry up to an index that the second one has. */
+/**
+ * Tests whether `log` still has every entry of `old` up to index `to`, and has compacted no more than
+ * it.
+ */
 export const retains = (log: RaftLog, old: RaftLog, to = Infinity): boolean =>
   baseIndexOf(log) <= baseIndexOf(old) && findMissingEntry(log, old, to) === null;

@@ -1,6 +1,11 @@
 /**
- * The membership as properties see it. They derive it from the log, and share no code with the
- * protocol (model/raft/membership.ts), so that a mistake there cannot hide from them.
+ * Computes a member's cluster configuration for the properties, such as who must be in a leader's
+ * quorum.
+ *
+ * We derive it from the log: the configuration of the snapshot, and then each change in turn. For
+ * example, the voters 1, 2 and 3 and an entry that adds 4 give the voters 1 to 4, once that entry is
+ * applied. This shares no code with the protocol (model/raft/membership.ts), so that a bug there cannot
+ * hide from the properties.
  */
 
 import { union } from "es-toolkit";
@@ -45,13 +50,16 @@ function setPresence(ids: readonly number[], id: number, isPresent: boolean): re
 }
 
 /**
- * Returns the membership that should be in effect at a member, or null if it is fixed. The member's
- * own `membership` may be stale, so it only shows that changes count once they are appended.
+ * Returns the membership that should be in effect at a member, or null if it is fixed.
+ *
+ * In etcd, a change counts once it is applied. In some variants it counts once it is appended, and only
+ * those have `node.membership`. We use that field only to tell the two apart, because its value may be
+ * stale.
  */
 export const viewMembership = (node: NodeState): MembershipView | null =>
   node.log.base.membership === undefined ? null : viewChangingMembership(node);
 
-/** A search asks this several times in each state, about the same few nodes. */
+/** Cached, because a search asks this several times in each state, about the same few nodes. */
 const viewChangingMembership = memoizeByObject(({ log, applied, membership }: NodeState) =>
   viewMembershipAt(log, membership === undefined ? (applied ?? 0) : Infinity),
 );

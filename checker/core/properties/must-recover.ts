@@ -1,9 +1,9 @@
 /**
- * Decides whether a cluster can be asked to recover (see recovery.ts).
+ * Decides whether a cluster is required to recover once faults stop (see recovery.ts).
  *
  * No protocol elects a leader if two of three members are down. And etcd itself can get stuck after a
- * membership change, although a majority is running. A variant must not be blamed for either, so such
- * states are no counterexamples.
+ * membership change, although a majority is running. Neither is a bug of the variant under test, so
+ * such states are not counterexamples.
  */
 
 import { maxBy, omit } from "es-toolkit";
@@ -22,26 +22,26 @@ import {
   viewMembershipAt,
 } from "./membership.ts";
 
-/** The quorums that the variant declares, if it has its own. */
+/** The quorum rule that the variant declares, or undefined if it uses majorities. */
 type Quorum = QuorumRule | undefined;
 
 /**
- * Tests whether a cluster must recover if faults stop in this state. A majority that it loses later, for
- * example by a panic, is no excuse.
+ * Tests whether a cluster must recover if faults stop in this state. It must do so even if it later
+ * loses its majority by itself, for example through a panic.
  */
 export function mustRecover(members: readonly Member[], quorum: Quorum): boolean {
   if (!hasRunningQuorums(members, quorum) || isExemptFromRecovery(members, quorum)) return false;
   if (quorum === undefined) return true;
 
-  // With quorums of its own, a variant may elect a leader that, by its own membership, lacks the members
+  // With custom quorums, a variant may elect a leader that, by its own membership, lacks the members
   // for a commit. That is the variant's design, so it need not recover while such a leader is possible.
   const possibleLeaders = members.filter((member) => canWin(member, members, quorum));
   return possibleLeaders.every((leader) => canCommit(leader, members, quorum));
 }
 
 /**
- * Tests whether a cluster is in one of the two dead ends of etcd itself. These end the demand for recovery
- * even if they arise after faults have stopped.
+ * Tests whether a cluster is in one of the two states in which etcd itself gets stuck. Recovery is not
+ * required from those, even if they arise after faults have stopped.
  */
 export function isExemptFromRecovery(members: readonly Member[], quorum: Quorum): boolean {
   // 1. A leader has removed or demoted itself. The library relies on the server to stop it.
@@ -54,8 +54,8 @@ export function isExemptFromRecovery(members: readonly Member[], quorum: Quorum)
 }
 
 /**
- * Tests whether a leader is no voter in the membership that it has applied. This leaves out the variants
- * in which a change counts as soon as it is appended. Their leader has to step down by itself.
+ * Tests whether a leader is not a voter in the membership that it has applied. This excludes the
+ * variants in which a change counts as soon as it is appended. Their leader has to step down by itself.
  */
 export const isRemovedLeader = (node: NodeState): boolean =>
   node.role === "leader" &&
@@ -63,9 +63,12 @@ export const isRemovedLeader = (node: NodeState): boolean =>
   !isVoterIn(viewMembership(node), node.id);
 
 /**
+ * Tests whether etcd could elect a leader where this variant cannot, in which case the variant is at
+ * fault.
+ *
  * The last leader has one of the newest logs. If all members are running, and all with such a log are
- * voters, then in etcd that leader can win again. If it cannot, the variant has made it forget something,
- * and the dead end is the variant's own.
+ * voters, then in etcd that leader can win again. If it cannot, the variant has made it forget
+ * something.
  */
 function wouldEtcdElectLastLeader(members: readonly Member[]): boolean {
   if (!members.every(isUp)) return false;
@@ -74,7 +77,10 @@ function wouldEtcdElectLastLeader(members: readonly Member[]): boolean {
   return newest.every(({ node }) => isVoterIn(viewMembershipAt(node.log, commit), node.id));
 }
 
-/** Tests for the quorums of the committed voters, and of the voters after each pending change. */
+/**
+ * Tests whether a quorum is running, both of the committed voters and of the voters after each pending
+ * change.
+ */
 function hasRunningQuorums(members: readonly Member[], quorum: Quorum): boolean {
   const running = members.filter(isUp).map(({ node }) => node);
   const newest = maxBy(running, ({ commit }) => commit);
@@ -89,6 +95,10 @@ function hasRunningQuorums(members: readonly Member[], quorum: Quorum): boolean 
   );
 }
 
+/**
+ * Tests whether a running member is eligible, and has a log for which a quorum of running voters would
+ * vote.
+ */
 function canWin(member: Member, members: readonly Member[], quorum: Quorum): boolean {
   const node = withCommitsApplied(member.node);
   const isSupporter = (voter: Member): boolean => voter.up && isAsUpToDate(member, voter);
@@ -106,7 +116,10 @@ function canCommit({ node }: Member, members: readonly Member[], quorum: QuorumR
   return includesDeclaredQuorum(quorum, ["commit"], view, members, isUp);
 }
 
-/** Once faults stop, a member must apply what it has committed. So we judge it by the membership after that. */
+/**
+ * Once faults stop, a member will apply what it has committed, so we use the membership that it has
+ * after that.
+ */
 const withCommitsApplied = (node: NodeState) => ({
   ...omit(node, ["isApplyPaused"]),
   applied: node.commit,

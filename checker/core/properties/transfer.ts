@@ -1,15 +1,16 @@
 /**
- * Defines what it means for a transfer of the leadership to fail (Raft dissertation §3.10).
+ * Defines what it means for a leadership transfer to fail (Raft dissertation §3.10).
  *
- * An operator asks the leader a to hand over to b, which still lacks the latest write. a must send b that
- * entry, and then tell it to campaign. If it never tells b, it gives up after an election timeout, in which
- * it has refused all writes. If it tells b too early, b deposes it and cannot win.
+ * An operator asks the leader n1 to transfer to n2, which still lacks the latest write. n1 must send n2
+ * that entry, and then tell it to campaign. If it never tells n2, it gives up after an election
+ * timeout, during which it has rejected all writes. If it tells n2 too early, n2 forces it to step down
+ * but cannot win.
  *
- * A leader *accepts* a transfer by setting `leadTransferee`. It need not accept any. A lost message makes a
- * transfer fail in etcd too, so the property is meant for scenarios without faults.
+ * A leader *accepts* a transfer by setting `leadTransferee`. It need not accept any. A lost message
+ * makes a transfer fail in etcd too, so the property is meant for scenarios without faults.
  *
- * The target need not win its election. Some designs accept a lost one on purpose, and the leadership then
- * goes to whoever times out first.
+ * The target need not win its election. Some variants accept a lost one on purpose, and the leadership
+ * then goes to whoever times out first.
  */
 
 import type { ObservableMemberState } from "#model/cluster/member.ts";
@@ -28,18 +29,20 @@ export const noTransferTimeoutOrStaleTarget: ClusterInvariant = {
   description:
     "A transfer that the leader has accepted does not time out, and its target does not campaign with a shorter log than all others.",
   source: "Raft dissertation §3.10",
-  checkState: ({ localStates }) => findHopelessTarget(localStates),
+  checkState: ({ localStates }) => findStaleTarget(localStates),
   checkTransition: findTimeout,
   relevant: ({ localStates }) => localStates.some((each) => getTransfer(each).target !== noNode),
 };
 
+/** Describes a step in which a leader abandons its transfer because time has run out. */
 function findTimeout(
   before: ObservableMemberState,
   after: ObservableMemberState,
 ): InvariantFailure | null {
   const [old, now] = [getTransfer(before), getTransfer(after)];
   const staysLeader = after.role === "leader" && after.term === before.term;
-  // A module may have any deadline. An operator may also cancel a transfer, but no time passes in that step.
+  // A module may use any deadline, so we only test that the timer moved in this step. It does not move
+  // if an operator cancels the transfer.
   const hasExpired = now.elapsedTicks !== old.elapsedTicks;
   if (old.target === noNode || now.target !== noNode || !staysLeader || !hasExpired) return null;
 
@@ -49,7 +52,8 @@ function findTimeout(
   };
 }
 
-function findHopelessTarget(members: readonly ObservableMemberState[]): InvariantFailure | null {
+/** Describes a transfer whose target is campaigning with a shorter log than every other member. */
+function findStaleTarget(members: readonly ObservableMemberState[]): InvariantFailure | null {
   for (const leader of members) {
     const target = members.find(({ id }) => id === getTransfer(leader).target);
     if (target?.role !== "candidate" || target.term <= leader.term) continue;
@@ -65,14 +69,17 @@ function findHopelessTarget(members: readonly ObservableMemberState[]): Invarian
 }
 
 interface ObservedTransfer {
-  /** The member to which this one is handing over, or `noNode`. */
+  /** The target of this member's transfer, or `noNode`. */
   readonly target: NodeId;
   readonly elapsedTicks: number;
 }
 
 type Observation = ObservableMemberState & { readonly transfer?: ObservedTransfer };
 
-/** Returns a copy of a cluster that also observes transfers. No other invariant should pay for that. */
+/**
+ * Returns a copy of a cluster that also observes transfers. That includes a timer, which would slow
+ * down the checks of other invariants, so it is added only when needed.
+ */
 export const withTransferObservation = (
   cluster: ClusterTransitionSystem,
 ): ClusterTransitionSystem => ({

@@ -1,4 +1,9 @@
-/** Relates the rules of a change to those of its base. */
+/**
+ * Compares the behavior flags (`rules`) of a variant with those of its base.
+ *
+ * For example, a JSON variant may extend etcd-3.6 and turn off CheckQuorum. To show which steps that
+ * affects, we need the same rules with just that change undone.
+ */
 
 import { omit, pick, union } from "es-toolkit";
 

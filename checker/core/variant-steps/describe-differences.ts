@@ -29,7 +29,10 @@ interface Difference {
   readonly base: string;
 }
 
-/** @param ofBase - What the base returns for the same call. */
+/**
+ * Lists the differences between a call's result and `ofBase`, which the base returns for the same
+ * input.
+ */
 export function describeDifferences(
   { node, result }: StepFunctionCall,
   ofBase: RaftStepResult,
@@ -45,9 +48,10 @@ export function describeDifferences(
 }
 
 /**
- * Describes the module's own state after a call. The base has no such state.
+ * Describes the module's custom state after a call. The base has no such state.
  *
- * @param undrawn - The other values that the state may have, since the call had only one of the timeouts.
+ * @param undrawn - The other values that the state may have, since the call tried only one of the
+ *   timeouts.
  */
 export function describeOwnState(
   call: StepFunctionCall,
@@ -57,7 +61,10 @@ export function describeOwnState(
   return { field: "own", value: formatOwnState({ own, undrawn }), base: "none" };
 }
 
-/** Returns what the module of a call declares as its own state, unless that has no field. */
+/**
+ * Returns the initial custom state that the module of a call declares, or undefined if it has no
+ * fields.
+ */
 export function findDeclaredOwn({ rules }: StepFunctionCall): NodeState["own"] {
   const own = findModule(rules)?.own ?? {};
   return Object.keys(own).length > 0 ? own : undefined;
@@ -92,7 +99,10 @@ function labelParts(before: NodeState, result: RaftStepResult, members: Trace["m
   return parts;
 }
 
-/** Says when a step waits for its stalled disk. One that waits before it sends changes nothing else. */
+/**
+ * Describes whether a step waits for its stalled disk, and when. A step that waits first leaves the
+ * stored state unchanged.
+ */
 function describeSync(before: NodeState, after: NodeState): string {
   if (after.disk!.status !== "awaited") return "goes on";
   const durable = Object.keys(after.disk!.synced.own ?? {});

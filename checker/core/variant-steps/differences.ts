@@ -56,7 +56,8 @@ export function markDifferences(
     const ofBase = base(call.node, call.input, call.rules);
     const fields = listDifferences(call.result, ofBase);
 
-    // The base has no such state, but a change of it can be the step that decides the outcome.
+    // The base has no custom state to compare with. We show a change of it anyway, because that may
+    // cause the violation.
     const showsOwnState = changesOwnState(call);
     if (fields.length === 0 && !showsOwnState) return step;
 
@@ -73,7 +74,10 @@ export function markDifferences(
   return { ...trace, steps };
 }
 
-/** In a rollout, a step may also change the version and drop the other variant's fields. Neither counts. */
+/**
+ * Tests whether a step changes the custom state. In a rolling upgrade, it may also change the member's
+ * version and drop the other variant's fields, neither of which counts.
+ */
 function changesOwnState(call: StepFunctionCall): boolean {
   if (!isRollout(call.rules)) return !isJsonEqual(call.node.own, call.result.node.own);
   const [before, after] = [call.node, call.result.node].map(

@@ -1,6 +1,10 @@
 /**
- * Compares the parts of a step that a module most often builds anew. `isJsonEqual` gives the same answers, but
- * is slower, because it looks each field up by name.
+ * Fast equality tests for logs, messages and a leader's progress.
+ *
+ * A random search compares every step of a module with that of its base, and a module usually builds
+ * these parts anew, so `===` is not enough. `isJsonEqual` gives the same results, but is slower,
+ * because it looks each field up by name. The `EveryField` types make it a compile error to add a field
+ * without comparing it here.
  */
 
 import type { Message } from "#model/raft/message.ts";

@@ -21,7 +21,7 @@ import { callStepForAllTimeouts } from "./timeouts.ts";
 /** A step with its call. A step such as a crash calls no step function. */
 export interface StepWithCall {
   readonly call?: StepFunctionCall | undefined;
-  /** The timeouts that are still possible after the step, with the own state that each gives. */
+  /** The timeouts that are still possible after the step, with the custom state that each gives. */
   readonly undrawn?: NodeState["undrawn"];
 }
 
@@ -39,7 +39,8 @@ export function findStepCall(
   if (action.kind === "restart") node = listRestartStates(node, rules)[action.writes ?? 0]!;
   const reached = after.localStates[action.member - 1]!.node;
 
-  // The model tidies up a node after a step, so a result need not equal it. But these parts must agree.
+  // The model normalizes a node after a step, so a call's result need not equal it. But these parts
+  // must agree.
   const candidates = callStepForAllTimeouts(step, node, input, rules).filter(
     ({ result }) =>
       result.node.role === reached.role &&
@@ -48,7 +49,8 @@ export function findStepCall(
       isJsonEqual(result.sent, sent),
   );
 
-  // A module may act on a timeout without any message. Only its own state or its timer then tells the calls apart.
+  // A module may act on a timeout without any message. Only its custom state or its timer then tells
+  // the calls apart.
   const initialOwn = findModule(rules)?.own ?? {};
   const reachesOwnState = ({ result }: StepFunctionCall): boolean =>
     isEqual(result.node.own ?? initialOwn, reached.own ?? initialOwn);
@@ -58,7 +60,7 @@ export function findStepCall(
   ]);
   if (call === undefined) return {};
 
-  // The model leaves out a module's own state while that has its initial value, and so must the call.
+  // The model omits a module's custom state while that has its initial value, and so must the call.
   const hasInitialOwn = reached.own === undefined && reachesOwnState(call);
   return { call: hasInitialOwn ? withoutOwnState(call) : call, undrawn: reached.undrawn };
 }

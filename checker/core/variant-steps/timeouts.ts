@@ -1,12 +1,12 @@
 /**
- * Lets the explorer choose randomized election timeouts lazily, even though a variant module must
- * be given a concrete timeout.
+ * Lets a search choose randomized election timeouts lazily, even though a variant module must be given
+ * a concrete timeout.
  *
- * The explorer represents a timeout whose value has not yet affected the execution as a range of
- * equally likely values. The module is run for every value in that range, and for every possible
- * value of each new timeout that it draws. Results that differ only in the timeout are then merged
- * back into ranges. Nothing is assumed about how the module uses the timeout, so the set of
- * executions and their probabilities are exact.
+ * A search represents a timeout whose value has not yet affected the execution as a range of equally
+ * likely values, such as "10 to 19 ticks". That is one state instead of ten. The module is run for
+ * every value in that range, and for every possible value of each new timeout that it chooses. Results
+ * that differ only in the timeout are then merged back into ranges. Nothing is assumed about how the
+ * module uses the timeout, so the set of executions and their probabilities are exact.
  */
 
 import { maxDraws } from "#model/cluster/keys/step-cache.ts";
@@ -110,8 +110,8 @@ function mergeOutcomesByTimeoutRange(
   });
   const ranges = listTimeoutRanges(group);
 
-  // A module that doubles its draws has the timeouts 10, 12, 14 and so on. One outcome for each would give
-  // far too many states, so a single node lists them all.
+  // A module that doubles its random timeout has the values 10, 12, 14 and so on, which form no range.
+  // One outcome for each would give far too many states, so a single node lists them all.
   const firstProbability = ranges[0]!.probabilityEach;
   const areEquallyLikelyValues = ranges.every(
     ({ min, max, probabilityEach }) => min === max && probabilityEach === firstProbability,

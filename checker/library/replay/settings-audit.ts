@@ -35,7 +35,7 @@ const measure = (network: NetworkModel) => ({
  */
 export function findUnfoundedSetting(trace: Trace): string | null {
   const { asked, network, bounds, scenarioSettings, claim } = trace;
-  // A repeatable trace is tried step by step, so no search reads its `asked`.
+  // `replay --on` tries the steps of a repeatable trace one by one, so no search reads its `asked`.
   if (asked === undefined || isRepeatable(trace)) return null;
 
   const [allowed, used] = [measure(asked.network), measure(network)];
@@ -59,9 +59,10 @@ export function findExceededBudget({
   steps,
   scenarioSettings: { budgets, steps: planned },
 }: Trace): string | null {
-  const faulty = takeWhile(steps, ({ action }) => action.kind !== "stopFaults");
+  const stepsWithFaults = takeWhile(steps, ({ action }) => action.kind !== "stopFaults");
   const isAlwaysSpent: Partial<Record<BudgetName, boolean>> = {
-    // A new member starts, and a planned change is requested, without a budget.
+    // These can happen without spending a budget: a new member's first start, and a planned membership
+    // change.
     restarts: false,
     reconfigurations: planned === undefined,
     crashes: true,
@@ -74,7 +75,7 @@ export function findExceededBudget({
     inputs: true,
   } satisfies Record<BudgetNameWith<"action">, boolean>;
   const exceeded = budgetDefinitions.find(({ name, action }) => {
-    const count = faulty.filter((step) => step.action.kind === action).length;
+    const count = stepsWithFaults.filter((step) => step.action.kind === action).length;
     return isAlwaysSpent[name] && count > (budgets[name] ?? 0);
   });
   return exceeded

@@ -1,4 +1,10 @@
-/** Anyone can edit the names in a trace. Here a built-in name is held to mean the built-in thing. */
+/**
+ * Prevents a trace from using a built-in name for something else.
+ *
+ * A trace is a JSON file, which anyone can edit. One that says `"variant": "etcd-3.6"` but has other
+ * rules would replay, and seem to show a bug in etcd. So a built-in name must match the built-in
+ * definition, and a name that only looks like one is replaced.
+ */
 
 import { compact } from "es-toolkit";
 
@@ -11,7 +17,10 @@ import type { Trace } from "#traces/format/documents.ts";
 import { findClosestVariant } from "#traces/render/configuration.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
 
-/** What neither an option nor a search changes in a built-in scenario. A replay prints the rest. */
+/**
+ * The fields that identify a built-in scenario. Options and searches may change the others, which a
+ * replay prints.
+ */
 const definingFields = ["start", "cluster", "memberOverrides", "voters", "learners"] as const;
 
 /** Describes a built-in name that a trace gives to something else. Returns null if there is none. */
@@ -44,8 +53,9 @@ const builtInLookalike =
   /^etcdlibrary|^((etcd)?v?3\d{1,3}|etcd|raftbasic)((no|late|parallel)?(fsync|prevote|tickadvance|checkquorum|leasereads|leadfix))*$/;
 
 /**
- * Returns the name under which to show a trace's variant. If the file's name hides a mutant, or
- * could be mistaken for a built-in one, the name is derived from the rules.
+ * Returns the name under which to show a trace's variant. If the file's name belongs to a mutant (a
+ * variant with a seeded bug), or could be mistaken for a built-in one, the name is derived from the
+ * rules.
  */
 export function nameVariant({ variant: name, rules }: Trace): string {
   if (isJsonEqual(findBuiltInVariant(name)?.rules, rules)) return name;

@@ -1,4 +1,11 @@
-/** Replays a saved trace, and verifies that it shows the violation or worst case that it reports. */
+/**
+ * Replays a saved trace, and verifies that it shows the violation or worst case that it claims.
+ *
+ * A trace may come from another release, or have been edited, so nothing in it is trusted. We check its
+ * names and settings, take each step again in the model, and ask the judge what those steps show. If
+ * the claim is about all continuations, such as "no leader can be elected any more", we also search
+ * those.
+ */
 
 import { omit } from "es-toolkit";
 
@@ -21,7 +28,7 @@ import { UsageError } from "#traces/util/usage-error.ts";
 import { findUnfoundedSetting } from "./settings-audit.ts";
 import { findMisusedName, nameVariant } from "./trace-names.ts";
 
-/** What a replay has verified. `reason` and `variant` are derived anew, whatever the file says. */
+/** What a replay has verified. `reason` and `variant` are recomputed, whatever the file says. */
 export interface VerifiedTrace extends Pick<Trace, "reason" | "variant"> {
   readonly ok: true;
   readonly path: Path;
@@ -31,7 +38,7 @@ export interface VerifiedTrace extends Pick<Trace, "reason" | "variant"> {
   readonly unverified?: string;
   /** Whether the claim also rests on a search of what can follow the trace (see `Obligation`). */
   readonly restsOnSearch?: true;
-  /** The built-in invariants that the trace violates besides its claim, the most harmful first. */
+  /** The built-in invariants that the trace violates besides its claim, the most severe first. */
   readonly others: readonly Violation[];
 }
 
@@ -44,7 +51,8 @@ export function verifyTrace(
   trace: Trace,
   given: ClusterInvariant | UserLivenessProperty | null = null,
 ): VerifiedTrace | ReplayMismatch {
-  // An edited rollout has another hash, which would otherwise be reported as a missing module.
+  // Check the names before loading the module. An edited rolling upgrade has another hash, which would
+  // be reported as a missing module.
   const misnamed = findMisusedName(trace);
   if (misnamed === null) ensureVariantModuleLoaded(readVariant(trace));
   const misuse = misnamed ?? findUnfoundedSetting(trace);
@@ -76,7 +84,10 @@ export function verifyTrace(
 const rejectClaim = (objection: string): ReplayMismatch =>
   createMismatch(`all steps are valid, but ${objection}.`);
 
-/** A trace about progress is recorded without the reductions that alter the steps of a model. */
+/**
+ * Tests whether a trace about progress has abstraction or symmetry reduction enabled. We record such
+ * traces without them, because its cycle might then close only between states that really differ.
+ */
 const mergesStates = ({
   claim,
   reductions: { abstraction = "none", symmetry = false },
@@ -118,21 +129,31 @@ export function assertTraceUsesVariantModule(trace: Trace, variant: RaftVariant)
   );
 }
 
-/** A module that has only declarations leaves no hash in a trace. Its rules identify it, like a JSON variant's. */
+/**
+ * Tests whether a variant changes only behavior flags. It leaves no hash in a trace, so its rules
+ * identify it.
+ */
 const isChangeWithoutCode = ({ base, rules }: RaftVariant): boolean =>
   base !== undefined && rules.module === undefined;
 
 const hasOnlyRulesOf = (end: Pick<RaftVariant, "rules">, variant: RaftVariant): boolean =>
   isChangeWithoutCode(variant) && compareRules(end.rules, variant.rules) === null;
 
-/** A change that extends "etcd-3.5" follows the latest patch, so its trace may precede the rule of 3.5.36. */
+/**
+ * Describes the first difference between two sets of rules, or returns null. A variant that extends
+ * "etcd-3.5" follows the latest patch release, so its trace may predate `removedLeaderRead`, which
+ * 3.5.36 added.
+ */
 const compareRules = (recorded: VersionRules, given: VersionRules): string | null =>
   describeDifference(
     recorded,
     "removedLeaderRead" in recorded ? given : omit(given, ["removedLeaderRead"]),
   );
 
-/** A module fixes its rules. Only a suffix or option can change them, and the variant's name then says so. */
+/**
+ * Throws unless the trace has the rules of `given`, after applying the modifiers (such as `+prevote`)
+ * in the trace's variant name. Nothing else can change a module's rules.
+ */
 function assertSameRules(trace: Trace, given: RaftVariant): void {
   const added = trace.variant.startsWith(given.name)
     ? trace.variant.slice(given.name.length)

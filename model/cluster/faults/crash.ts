@@ -1,4 +1,9 @@
-/** What a member loses when it stops. */
+/**
+ * Says what a member loses when it stops.
+ *
+ * A crash keeps the persistent state (term, vote and log), and loses everything else: the role, the
+ * timers, a leader's record of its followers, and the messages on their way to it.
+ */
 
 import { isEqual } from "es-toolkit";
 
@@ -20,13 +25,17 @@ export const shutDown = (member: Member, inbox: Member["inbox"] = []): Member =>
   });
 
 /**
- * Returns the member after a crash, without its inbox and its volatile Raft state. The restart step
- * of a variant module may read the timeout and the durable fields of `own`, which this drops too.
+ * Returns the member after a crash, without its inbox and its volatile Raft state. The restart step of
+ * a variant module may read the timeout and the durable fields of its custom state (`own`), which this
+ * also drops (but see `stopMember`).
  */
 export const crashMember = (member: Member): Member =>
   copyMember(shutDown(member), { node: clearVolatileState(member.node) });
 
-/** Crashes a member, but keeps its `own` if a durable field has changed. A restart or a property may read that. */
+/**
+ * Crashes a member, but keeps its custom state if a durable field has changed. A restart or a property
+ * may read that.
+ */
 export function stopMember(member: Member, rules: VersionRules): Member {
   const crashed = crashMember(member);
   const { own } = member.node;

@@ -1,9 +1,10 @@
 /**
- * Forgets what no restart will read of a crashed member. The less it keeps, the more crashed members count as
- * one state.
+ * Drops the parts of a crashed member that no restart will read. The less it keeps, the more crashed
+ * members count as one state.
  *
- * The built-in restart reads only the disk. A module's restart also sees the old timeout and the durable
- * fields of `own`. To learn whether it uses them, we restart the node on trial, with and without them.
+ * The built-in restart reads only the disk. A module's restart also sees the old timeout and the
+ * durable fields of `own`. To learn whether it uses them, we simulate the restart with and without
+ * them, and compare the results.
  */
 
 import { nodeStateKey } from "#model/cluster/keys/state-keys.ts";
@@ -34,7 +35,8 @@ export function forgetUnreadState(member: Member, context: TransitionContext): M
 function serializeRestarts(member: Member, context: TransitionContext): string {
   const rules = context.rulesOf(member);
   const mayRestart = context.isTarget(member) && context.hasBudget("restarts");
-  // A restart that cannot occur need not commute with term normalization.
+  // If the restart can never occur, skip the check that it commutes with term normalization, which
+  // could fail needlessly.
   const unaudited = { timeouts: "lazy", normalizedFromTerm: null } as const;
   const outcomes = listRestartStates(member.node, rules).flatMap((node) =>
     listRestartInputs(member, context).flatMap((input) =>

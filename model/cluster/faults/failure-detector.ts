@@ -1,19 +1,21 @@
 /**
- * Decides when a module's members learn that a peer is down or cut off.
+ * Decides when a module's members learn that a peer is down or partitioned.
  *
- * A module declares such an input as in `inputs: { peerDown: { peer: "down" } }`. We call it a _notice_.
- * Like any input of a module, it may come by mistake, which is a fault (see own-inputs.ts). But while it is
- * true, it is no fault, and it keeps coming, as from an eventually perfect failure detector (Chandra and
- * Toueg, 1996). So a design in which followers sleep until their leader is reported down can be live.
+ * A module declares such an input as in `inputs: { peerDown: { peer: "down" } }`. We call it a
+ * _notice_. Like any input of a module, it may come by mistake, which is a fault (see own-inputs.ts).
+ * But while it is true, it is not a fault, and it keeps coming, as from an eventually perfect failure
+ * detector (Chandra and Toueg, 1996). So a variant in which followers sleep until their leader is
+ * reported down can be live.
  *
  * Fairness. A notice is _due_ if it is true, would have an effect, and has not come since the member's
- * last tick. A tick counts as a fault while a notice is due, so the analyses of cycles, which assume that
- * faults stop, need no further rule. A member can always take what is due, each notice once, and then tick
- * without a fault. So no module can make liveness hold for lack of fair executions. A true notice thus
- * eventually comes before every tick, which is more often than some detectors report.
+ * last tick. A tick counts as a fault while a notice is due, so the analyses of cycles, which assume
+ * that faults stop, need no further rule. A member can always take what is due, each notice once, and
+ * then tick without a fault. So no module can make liveness hold for lack of fair executions. A true
+ * notice thus eventually comes before every tick, which is more often than some detectors report.
  *
  * Whether a notice is true depends on other members, and a transition sees only its own. So the
- * environment keeps the facts that decide it, and each transition says in its effect how it relates to them.
+ * environment keeps the facts that decide it, and each transition says in its effect how it relates to
+ * them.
  */
 
 import { isEqual, sortBy } from "es-toolkit";

@@ -32,7 +32,7 @@ export function listFaults(member: Member, context: TransitionContext): EnabledA
     ),
     enable({ kind: "peersConnect", member: id }),
     ...(isTarget ? [enable({ kind: "crash", member: id }, "crashes")] : []),
-    // The stall of the disk has spent the budget.
+    // The power loss spends no budget, because the disk stall that precedes it already has.
     enable({ kind: "losePower", member: id }),
     ...listInstantUpgrades(member, context),
     ...(isTarget ? [enable({ kind: "stallDisk", member: id }, "powerLosses")] : []),
@@ -43,14 +43,17 @@ export function listFaults(member: Member, context: TransitionContext): EnabledA
   ];
 }
 
-/** Lists the actions of a member that is not responsive. Each brings it closer to being so again. */
+/**
+ * Lists the actions of a member that is down, paused or otherwise unresponsive. Each brings it closer
+ * to running again.
+ */
 export function listWaysBack(member: Member, context: TransitionContext): EnabledAction[] {
   if (!member.up) return listRestarts(member, context);
   const kinds = ["losePower", "advance", "pause", "resume"] as const;
   return kinds.map((kind) => enable({ kind, member: member.node.id }));
 }
 
-/** Tests whether the scenario lets a fault strike this member in its present state, budgets aside. */
+/** Tests whether the scenario allows a fault on this member in its present state, ignoring budgets. */
 function mayFail(member: Member, { isTarget, scenario }: TransitionContext): boolean {
   if (!isTarget(member)) return false;
   if (isRollingRestart(scenario))
@@ -72,7 +75,10 @@ function listRestarts(member: Member, context: TransitionContext): EnabledAction
   );
 }
 
-/** In a rollout, the operator chooses whether an old member comes back as a new one. */
+/**
+ * Lists the ways to restart a member. In a rolling upgrade, an old member may restart with the new
+ * version.
+ */
 export function listRestartInputs(member: Member, context: TransitionContext) {
   const rules = context.rulesOf(member);
   const plain = { kind: "restart", advance: countImmediateRestartTicks(rules) } as const;
@@ -81,7 +87,10 @@ export function listRestartInputs(member: Member, context: TransitionContext) {
   return isRollingRestart(context.scenario) ? [upgrade] : [plain, upgrade];
 }
 
-/** Lists the upgrades that take no time. Like faults, they need not happen, so every mixture must work. */
+/**
+ * Lists the upgrades that take no time. They are labeled as faults, so liveness must hold even if no
+ * further one happens. Every mixed-version cluster must therefore work.
+ */
 function listInstantUpgrades(member: Member, context: TransitionContext): EnabledAction[] {
   const { node } = member;
   if (context.scenario.upgrades !== "atAnyTime" || versionOf(node) === "new") return [];

@@ -1,7 +1,11 @@
 /**
- * A power loss takes three actions. On "stallDisk", the disk stops completing writes (see raft/disk.ts).
- * On "losePower", the member stops. On "restart", it reads its disk. The node keeps what it had in memory
- * until then, so that the invariants see a torn write only after a module's restart could repair it.
+ * Models a power loss, which unlike a crash can undo writes that have not been synced. For example, a
+ * follower that acknowledges an entry before its fsync may restart without that entry.
+ *
+ * A power loss takes three actions. On "stallDisk", the disk stops completing writes (see
+ * raft/disk.ts). On "losePower", the member stops. On "restart", it reads its disk. The node keeps what
+ * it had in memory until then, so that the invariants see a torn write only after a module's restart
+ * has had a chance to repair it.
  */
 
 import { getVariantModuleTransitions } from "#model/cluster/variants/variant-modules.ts";

@@ -1,9 +1,11 @@
 /**
- * Models the *rolling restart* of a rollout. The operator waits until the cluster is healthy, stops one old
- * member, starts it again as a new one after any time, and waits again. Nothing else fails.
+ * Models the *rolling restart* by which an operator upgrades a cluster. The operator waits until the
+ * cluster is healthy, stops one old member, starts it again with the new version after any time, and
+ * waits again. Nothing else fails.
  *
- * A transition can read only its own member, but health depends on all of them. So the operator's transitions
- * get a label, and the cluster excludes that label in the states in which the operator would wait.
+ * A transition can read only its own member, but health depends on all of them. So the operator's
+ * transitions get a label, and the cluster excludes that label in the states in which the operator
+ * would wait.
  */
 
 import type { ClusterAction } from "#model/cluster/actions.ts";
@@ -24,9 +26,10 @@ const { byOperator, stopsLeader, earlyTimeout, resignation, stepDown, tickOfPair
 /**
  * Lets a cluster's crashes and transfers occur only when a rolling restart would cause them.
  *
- * A scenario with a transfer is about the healthy mixed-version cluster that the operator leaves. So that request is the
- * operator's last act, and only later step-downs count. The way there is kept short: only the first restart
- * may be the leader's, and timeouts are as long as possible while a leader runs.
+ * A scenario with a transfer tests the healthy mixed-version cluster between two restarts. The transfer
+ * is then the operator's last action, and only later step-downs count. To keep the search small, we
+ * restrict the steps that lead there: only the first restart may be the leader's, and timeouts are as
+ * long as possible while a leader runs.
  */
 export function withRollingRestart(
   cluster: ClusterTransitionSystem,
@@ -66,7 +69,8 @@ export function withRollingRestart(
   const labeled = mapTransitions(cluster, (transition, member) => {
     const ofPair = isPair && transition.kind === "tick" ? tickOfPair : 0;
     const edgeLabels = transition.edgeLabels | labelAction(transition.action, member) | ofPair;
-    // All members of a healthy mixed-version cluster run, so its leader has no reason to resign. That is a step-down too.
+    // All members of a healthy mixed-version cluster are running, so a failed quorum check counts as a
+    // step-down too.
     if (budgets.transfers && edgeLabels & resignation)
       return { ...extendEffect(transition, { stepDowns: 1 }), edgeLabels: edgeLabels | stepDown };
     return { ...transition, edgeLabels };
@@ -99,6 +103,9 @@ function isHealthy(members: readonly Member[], { node: leader }: Member): boolea
 const hasJustHeard = ({ pendingAdvanceTicks, node }: Member): boolean =>
   pendingAdvanceTicks === 0 && node.electionElapsed === 0;
 
-/** Tests what one member can tell about health. A crash is costly to compute, and is not even listed otherwise. */
+/**
+ * Tests the part of `isHealthy` that one member can see. Computing a crash is slow, so it is listed
+ * only if this is true.
+ */
 export const mayBeInHealthyCluster = (member: Member): boolean =>
   member.node.role === "leader" || (knowsLeader(member.node) && hasJustHeard(member));

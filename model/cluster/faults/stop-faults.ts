@@ -1,7 +1,10 @@
 /**
- * The step after which the network is synchronous: the global stabilization time of Dwork, Lynch and
- * Stockmeyer (1988). It concerns all members at once, so no search takes it. It joins an execution
- * with faults to the model of what follows.
+ * Defines the step at which all faults stop, and the network becomes synchronous. That is the global
+ * stabilization time of Dwork, Lynch and Stockmeyer (1988).
+ *
+ * To test recovery, we run a cluster with random faults, take this step, and then ask whether it can
+ * still, say, elect a leader. The step concerns all members at once, so it is not among the transitions
+ * of a search.
  */
 
 import { minBy, omit } from "es-toolkit";
@@ -52,7 +55,7 @@ export function stopFaults(
   return { localStates, shared };
 }
 
-/** Draws an election timeout that is still open: the one in its range that is nearest to `ticks`. */
+/** Fixes an election timeout that is still a range, at the value nearest to `ticks`. */
 export function drawOpenTimeout(member: Member, ticks: number, electionTick: number): Member {
   const nodes = listDrawnNodes(member.node, electionTick);
   return { ...member, node: minBy(nodes, ({ timeout }) => Math.abs(timeout - ticks))! };

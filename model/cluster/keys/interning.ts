@@ -1,6 +1,7 @@
 /**
- * Makes the keys of members cheap. A search meets the same few nodes and messages in millions of members. So
- * it serializes each only once, and gives it a small number, from which the key of a member is built.
+ * Makes the keys of members cheap. A search sees the same few nodes and messages in millions of
+ * members. So it serializes each only once, and gives it a small number, from which the key of a member
+ * is built.
  */
 
 import type { SearchConfig } from "#model/cluster/config.ts";
@@ -31,7 +32,10 @@ export const getStateInterners = memoizeByObject<SearchConfig, StateInterners>(
  */
 function createInterner<Value extends object>(keyOf: (value: Value) => string) {
   const byKey = new Map<string, Value>();
-  /** Has only the shared objects, which `byKey` keeps alive anyway. A WeakMap would slow the collector. */
+  /**
+   * Holds only the shared objects, which `byKey` keeps alive anyway. A WeakMap would slow the garbage
+   * collector.
+   */
   const ids = new Map<Value, number>();
   function share(value: Value): Value {
     if (ids.has(value)) return value;

@@ -1,8 +1,9 @@
 /**
- * Renumbers the terms or log indexes in nodes, inputs, messages and events.
+ * Finds and replaces the terms or log indexes in nodes, inputs, messages and events. Term normalization
+ * uses this, for example to turn the terms 151 and 152 into 1 and 2 throughout a state.
  *
- * At run time a term is a number like any other, so only the name of its field identifies it. A new field
- * that holds a term or an index must be added to one of the two sets below.
+ * At run time a term is a number like any other, so only the name of its field identifies it. A new
+ * field that holds a term or an index must be added to one of the two sets below.
  */
 
 import { mapValues } from "es-toolkit";
@@ -32,8 +33,9 @@ export const logIndexFieldNames: ReadonlySet<string> = new Set([
 export const termFieldNames: ReadonlySet<string> = new Set(["term", "logTerm"]);
 
 /**
- * Says what a field of a module's `own` holds, in a node or a message. Its name declares that, as in
- * `leaseTerm` or `matchIndexes`, so a state can be renumbered without the module that made it.
+ * Says whether a field of a module's custom state (`own`) holds terms or indexes, in a node or a
+ * message. Its name declares that, as in `leaseTerm` or `matchIndexes`, so a state can be renumbered
+ * without the module that made it.
  */
 export function classifyOwnField(name: string): "term" | "index" | null {
   if (/(^t|T)erms?$/.test(name)) return "term";

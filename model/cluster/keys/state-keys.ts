@@ -63,7 +63,7 @@ function createKeyFunction<Value extends object>(
   };
 }
 
-/** Is `items.map(keyOf).join()`, which takes several times as long for the usual list of up to three. */
+/** Equivalent to `items.map(keyOf).join()`, but several times faster for the usual list of up to three. */
 function joinKeys<Item>(items: readonly Item[], keyOf: (item: Item) => string): string {
   let key = "";
   for (let i = 0; i < items.length; i += 1)
@@ -182,7 +182,7 @@ type MessageField =
   | ("type" | "from" | "to" | "term" | "logTerm" | "index" | "commit" | "reject" | "rejectHint")
   | ("entries" | "context" | "membership" | "own");
 
-/** For a caller that seldom meets one object twice. */
+/** Like `messageKey`, but without its cache, for a caller that seldom sees the same object twice. */
 export const computeMessageKey = (message: EveryField<Message, MessageField>): string =>
   `${message.type} ${message.from} ${message.to} ${message.term} ${message.logTerm} ` +
   `${message.index} ${message.commit} ${message.reject} ${message.rejectHint} ` +

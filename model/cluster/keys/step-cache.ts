@@ -1,4 +1,10 @@
-/** Memoizes a member's steps by node state and input. */
+/**
+ * Caches a member's Raft steps by node state and input.
+ *
+ * The same follower state receives the same heartbeat in thousands of cluster states. We run the Raft
+ * code once for that pair, and keep all of its outcomes, one for each choice of random election
+ * timeouts.
+ */
 
 import { cartesianProduct, range } from "es-toolkit";
 
@@ -106,7 +112,7 @@ export function createStepCache(
 const openDraws: readonly TimeoutDraws[] = ["open"];
 
 /**
- * An upper bound on the timeouts that one step draws. Each role change draws one, and a step
+ * An upper bound on the timeouts that one step chooses. Each role change chooses one, and a step
  * changes role at most three times.
  */
 export const maxDraws = 4;

@@ -1,4 +1,10 @@
-/** Decides which membership changes an operator may request of a leader. */
+/**
+ * Decides which membership changes an operator may request of a leader.
+ *
+ * A scenario can plan a sequence, such as "add a learner, promote it, remove the old member". Each
+ * change is then requested when a careful operator would. Or it can allow a budget of arbitrary
+ * changes, which may come at any time, even a bad one.
+ */
 
 import { noNode, type NodeId } from "#model/raft/ids.ts";
 import { canProposeConfChange } from "#model/raft/leader.ts";
@@ -24,7 +30,7 @@ import { allowsJointChanges, type RaftRules } from "#model/raft/rules.ts";
  * etcd, a learner is promoted only once it has caught up (`isLearnerReady`).
  *
  * A sequence can return to an earlier membership, so several positions may qualify. The environment
- * allows only the operator's own (`ClusterEnvironment.requestedChanges`).
+ * allows only the one that the operator has reached (`ClusterEnvironment.requestedChanges`).
  */
 export function findAcceptableChanges(
   node: NodeState,
@@ -69,7 +75,10 @@ export function listArbitraryChanges(node: NodeState, rules: RaftRules): ConfCha
   return [...single, ...joint, { kind: "leaveJoint" }];
 }
 
-/** A member is a voter, a learner or neither, and can become either of the other two. */
+/**
+ * Lists the two changes of one member. It is a voter, a learner or neither, and can become either of
+ * the other two.
+ */
 function listChangesOfMember(member: NodeId, { voters, learners }: Membership): SingleChange[] {
   const first = voters.includes(member) ? "remove" : "addVoter";
   const second = learners.includes(member) ? "remove" : "addLearner";
@@ -80,24 +89,28 @@ function listChangesOfMember(member: NodeId, { voters, learners }: Membership): 
 }
 
 /**
- * Lists the joint changes to every other membership that has a voter, with either way to leave. A sole
- * voter does not stay the only one: in joint consensus, etcd answers a read only on another member's
- * response, and that may never come.
+ * Lists the joint changes to every other membership that has a voter, with and without `autoLeave`. We
+ * omit those after which a single voter is still the only one: in joint consensus, etcd serves a read
+ * only on another member's response, and that may never come.
  */
 function listJointChanges(
   byMember: readonly SingleChange[][],
   voters: readonly NodeId[],
 ): JointChange[] {
-  const mixes = byMember.reduce<SingleChange[][]>(
-    (all, own) => all.flatMap((mix) => [mix, ...own.map((change) => [...mix, change])]),
+  const combinations = byMember.reduce<SingleChange[][]>(
+    (all, ofMember) =>
+      all.flatMap((combination) => [
+        combination,
+        ...ofMember.map((change) => [...combination, change]),
+      ]),
     [[]],
   );
-  function isAllowed(mix: readonly SingleChange[]): boolean {
-    if (mix.some(({ kind }) => kind === "addVoter")) return true;
-    const keepsVoter = voters.some((id) => mix.every(({ member }) => member !== id));
-    return mix.length > 0 && keepsVoter && voters.length > 1;
+  function isAllowed(combination: readonly SingleChange[]): boolean {
+    if (combination.some(({ kind }) => kind === "addVoter")) return true;
+    const keepsVoter = voters.some((id) => combination.every(({ member }) => member !== id));
+    return combination.length > 0 && keepsVoter && voters.length > 1;
   }
-  return mixes
+  return combinations
     .filter(isAllowed)
     .flatMap((changes) =>
       [true, false].map((autoLeave): JointChange => ({ kind: "enterJoint", changes, autoLeave })),

@@ -6,8 +6,8 @@
  * any member may get `promote`, or `peerDown` about any other member, at any time. Each of those spends
  * the budget `inputs` and counts as a fault, so liveness never relies on it.
  *
- * `peerDown` is also a _notice_: it reports that a peer is down or cut off. A notice that is true gets a
- * second transition, which is no fault. failure-detector.ts decides when that is enabled.
+ * `peerDown` is also a _notice_: it reports that a peer is down or partitioned. A notice that is true
+ * gets a second transition, which is not a fault. failure-detector.ts decides when that is enabled.
  */
 
 import { isEqual } from "es-toolkit";
@@ -76,7 +76,7 @@ export function listOwnInputs(rules: RaftRules, member: NodeId, only?: "notices"
   });
 }
 
-/** Lists the steps in which a member gets an input for no reason. */
+/** Lists the steps in which a member gets an input at an arbitrary time, which counts as a fault. */
 function listFaultyInputs(
   member: Member,
   rules: RaftRules,

@@ -1,4 +1,10 @@
-/** Lets the transitions of a search show clients what they see of reads and commits (see reads.ts). */
+/**
+ * Reports a member's reads and commits to the environment, where linearizability is checked (see
+ * reads.ts).
+ *
+ * For example, if n1 commits index 8 and a client then reads at n2, that read must not be served at
+ * index 7. No single member knows both facts, so each transition carries its part in its shared effect.
+ */
 
 import type { ClientReadEffect } from "#model/cluster/environment.ts";
 import { extendEffect, type ModelMemberTransition } from "#model/cluster/member-transition.ts";

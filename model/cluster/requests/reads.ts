@@ -1,19 +1,19 @@
 /**
  * Models a server's read loop (etcdserver `linearizableReadLoop`, `requestCurrentIndex`).
  *
- * The Raft log orders all writes. A history is therefore linearizable if committed entries are
- * never lost and each read sees everything that was committed when it was invoked. Checking this
- * needs only two indexes per read (`ReadLinearizabilityState`), and no search for a linearization.
+ * The Raft log orders all writes. A history is therefore linearizable if committed entries are never
+ * lost and each read sees everything that was committed when it was invoked. Checking this needs only
+ * two indexes per read (`ReadLinearizabilityState`), and no search for a linearization.
  *
- * Differs from etcd: a server sends a request only while it knows a leader, because the Raft
- * library would drop the request otherwise. The server waits for the response until it learns of a
- * new leader. etcd's 7-second request timeout is not modeled.
+ * Differs from etcd: a server sends a request only while it knows a leader, because the Raft library
+ * would drop the request otherwise. The server waits for the response until it learns of a new leader.
+ * etcd's 7-second request timeout is not modeled.
  *
- * A user's module may stand for another server than etcd's, so more of its answers are judged. If it
- * gives several in one step, the lowest index counts. And a read that a change of leader overtakes stays
- * open as a _late_ one, until the member answers it, crashes or gets its next read. That next read must
- * stay possible, because the first may have been lost. An answer to a read that is no longer open, such
- * as a second answer in a later step, is not judged.
+ * A user's module may model another server than etcd's, so we check more of its responses. If it gives
+ * several in one step, the lowest index counts. And a read that is pending during a leader change stays
+ * open as a _late_ one, until the member serves it, crashes or gets its next read. That next read must
+ * stay possible, because the first may have been lost. A response to a read that is no longer open,
+ * such as a second one in a later step, is not checked.
  */
 
 import { minBy } from "es-toolkit";
@@ -33,7 +33,7 @@ import type { RaftRules } from "#model/raft/rules.ts";
 
 const noServerReads: ReadIndexLoopState = { count: 0, waiting: [] };
 
-/** Lists the IDs of the requests whose answer would reach a client. */
+/** Lists the IDs of the requests whose response would reach a client. */
 export const listOpenRequests = ({ waiting, late } = noServerReads): readonly string[] =>
   late ?? waiting;
 
@@ -56,7 +56,7 @@ export function findNextRead(
   return { kind: isRetry ? "retryRead" : "read", member: node.id, context };
 }
 
-/** Returns a member whose server waits for the answer to a request that it is about to send. */
+/** Returns a member whose server waits for the response to a request that it is about to send. */
 export function awaitReadIndex(member: Member, context: string): Member {
   const { count, waiting } = member.serverReads ?? noServerReads;
   if (waiting.includes(context)) return member;
@@ -93,8 +93,8 @@ export function advanceReadLoop(
   const givesUp = isEtcdServer && hasNewLeader;
 
   // If a step returns several read states, etcd's server uses only the last (etcdserver/raft.go `start`).
-  const answers = isEtcdServer ? readStates.slice(-1) : readStates;
-  const servedIndex = givesUp ? null : findLowestAnswer(answers, open);
+  const responses = isEtcdServer ? readStates.slice(-1) : readStates;
+  const servedIndex = givesUp ? null : findLowestReadIndex(responses, open);
   const staysOpen = open.length > 0 && servedIndex === null && up && !givesUp;
   const read = {
     committed: node.commit,
@@ -110,11 +110,11 @@ export function advanceReadLoop(
   return { next: copyMember(localState, { serverReads: loop }), read };
 }
 
-/** Returns the lowest index among the answers to open requests, or null if there is no such answer. */
-function findLowestAnswer(
-  answers: readonly ReadIndexResult[],
+/** Returns the lowest index among the responses to open requests, or null if there is none. */
+function findLowestReadIndex(
+  responses: readonly ReadIndexResult[],
   open: readonly string[],
 ): LogIndex | null {
-  const awaited = answers.filter(({ context }) => open.includes(context));
+  const awaited = responses.filter(({ context }) => open.includes(context));
   return minBy(awaited, ({ index }) => index)?.index ?? null;
 }

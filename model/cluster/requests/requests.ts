@@ -1,4 +1,8 @@
-/** Lists the requests that a client or an operator can make. */
+/**
+ * Lists the requests that a client or an operator can make of a member: writes, reads, leadership
+ * transfers and membership changes. Each spends a budget, such as `proposals`, which keeps the search
+ * finite. Only a scenario's planned membership changes need none.
+ */
 
 import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
 import type { Member } from "#model/cluster/member.ts";
@@ -25,20 +29,22 @@ export function listClientRequests(member: Member, context: TransitionContext): 
 
 function listTransfers(member: Member, context: TransitionContext): EnabledAction[] {
   if (!context.hasBudget("transfers")) return [];
-  const avoidsHandovers = isRollingRestart(context.scenario);
+  const avoidsCancellation = isRollingRestart(context.scenario);
   return context
     .rulesOf(member)
-    .members.filter((to) => !avoidsHandovers || !mayCancelHandover(member.node, to))
+    .members.filter((to) => !avoidsCancellation || !mayCancelTransfer(member.node, to))
     .map((to) => enable({ kind: "transfer", member: member.node.id, to }, "transfers"));
 }
 
 /**
- * A variant may hand over by itself, for example to a preferred leader. A request for another target cancels
- * that, although the first target may already have been told to campaign. Its victory would then count as a
- * step-down, which a rolling restart must not cause. A request that a follower forwards may
- * arrive at any time, so its operator asks only the leader.
+ * Tests whether a transfer request could cancel a transfer that is already under way.
+ *
+ * A variant may transfer by itself, for example to a preferred leader. A request for another target
+ * cancels that, although the first target may already have been told to campaign. Its victory would
+ * then count as a step-down, which a rolling restart must not cause. A request that a follower forwards
+ * may arrive at any time, so the operator of a rolling restart asks only the leader.
  */
-function mayCancelHandover({ role, leadTransferee }: NodeState, to: NodeId): boolean {
+function mayCancelTransfer({ role, leadTransferee }: NodeState, to: NodeId): boolean {
   if (role !== "leader") return true;
   return leadTransferee !== noNode && leadTransferee !== to;
 }
@@ -51,8 +57,8 @@ function listChanges(member: Member, context: TransitionContext): EnabledAction[
   const rules = rulesOf(member);
   const request = (change: ConfChange) => ({ kind: "change", member: node.id, change }) as const;
 
-  // Label membership changes as faults, so that a leader counts as stable even if a later
-  // membership change could depose it.
+  // Label membership changes as faults, so that a leader counts as stable even if a later membership
+  // change could force it to step down.
   const planned = findAcceptableChanges(node, changes, rules).map((i) => ({
     ...enable(request(changes[i]!), null, edgeLabelFlags.fault),
     change: i + 1,

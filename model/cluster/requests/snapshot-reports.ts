@@ -1,13 +1,13 @@
 /**
  * Decides when a leader's server reports the end of a snapshot transfer to the library (rafthttp
- * snapshot_sender.go, `ReportSnapshot`). Until then, the leader sends that peer no entries, so a
- * lost snapshot or a lost response would otherwise stall the peer forever.
+ * snapshot_sender.go, `ReportSnapshot`). Until then, the leader sends that peer no entries, so a lost
+ * snapshot or a lost response would otherwise stall the peer forever.
  *
- * Differs from etcd: the server reports every transfer as soon as its HTTP request ends. In the
- * model, it reports only a transfer that is still unanswered after the longest round trip, and may
- * report either outcome, because either the snapshot or the response may have been lost. If delay
- * or clock skew is unbounded, there is no longest round trip, and nothing is overdue. With
- * unbounded skew, a scenario with compactions allows a report at any time.
+ * Differs from etcd: the server reports every transfer as soon as its HTTP request ends. In the model,
+ * it reports only a transfer that is still unacknowledged after the longest round trip, and may report
+ * either outcome, because either the snapshot or the response may have been lost. If delay or clock
+ * skew is unbounded, there is no longest round trip, and nothing is overdue. With unbounded skew, a
+ * scenario with compactions allows a report at any time.
  */
 
 import { omit } from "es-toolkit";

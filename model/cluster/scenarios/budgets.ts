@@ -1,14 +1,16 @@
 /**
- * The budgets of a scenario, each of which limits how often one kind of event occurs in an
- * execution. The table below defines their type, options, JSON schemas and wording.
+ * The budgets of a scenario, each of which limits how often one kind of event occurs in an execution.
+ * For example, `crashes: 1` lets a search try a crash at every point, but only one per execution.
+ * Without budgets, faults would never stop and the state space would be far too large. The table below
+ * defines their type, options, JSON schemas and wording.
  */
 
 import type { ClusterActionKind } from "#model/cluster/actions.ts";
 
 /**
- * - "fault": the event may depose a leader, so liveness assumes that it stops eventually;
+ * - "fault": the event may make a leader step down, so liveness assumes that it stops eventually;
  * - "repair": it ends a fault, and liveness does not rely on it;
- * - "request": a client's request, which is no excuse for the loss of a leader;
+ * - "request": a client's request, which must not cost the cluster its leader;
  * - "limit": a step that members take by themselves;
  * - "timer": the expiry of a free timer (see free-timers.ts).
  */
@@ -153,7 +155,10 @@ export const budgetDefinitions = Object.entries<BudgetDefinition>(table).map(([n
   name: name as BudgetName,
 }));
 
-/** Like `budgetDefinitions`, but where stalls replace all partitions, it speaks only of stalls. */
+/**
+ * Returns `budgetDefinitions` with the names that suit a scenario. If it pauses members instead of
+ * isolating them, "partitions" are called "stalls".
+ */
 export function nameBudgets(scenario: {
   pauseTicks?: number;
   flappingLinks?: readonly unknown[];

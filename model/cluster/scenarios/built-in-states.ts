@@ -1,4 +1,10 @@
-/** Describes the members with which each built-in scenario begins, for any size and term. */
+/**
+ * Describes the members with which each built-in scenario begins, for any cluster size and term.
+ *
+ * For example, "rejoin" begins just after a follower has rebooted: it is one term ahead of the others,
+ * and about a thousand entries behind. The states are plain data, which initial-state.ts turns into
+ * nodes.
+ */
 
 import { asNodeId, noNode, type NodeId } from "#model/raft/ids.ts";
 import {
@@ -19,7 +25,7 @@ const freshIndex = 2603551;
 /** The initial leader is the third member, as in the etcd 3.1.4 incident, or the first of two. */
 const selectLeader = (members: number): NodeId => asNodeId(members === 2 ? 1 : 3);
 
-/** Returns the fault targets in a cluster of this size. A target that is the leader remains so. */
+/** Returns the fault targets in a cluster of this size. If the leader is a target, it stays one. */
 export const resizeTargets = (targets: readonly number[], members: number): readonly number[] =>
   [...new Set(targets.map((id) => (id === 3 ? selectLeader(members) : id)))].filter(
     (id) => id <= members,
@@ -183,9 +189,9 @@ function memberOfFigure8(id: NodeId, { members }: ClusterMembers): MemberSpec {
 }
 
 /**
- * Describes a member in the bug that Ongaro announced on raft-dev in July 2015. The first member
- * has appended a change in term 1. The third leads term 2, and has replicated nothing yet. Of four
- * voters, the two changes leave majorities that need not meet.
+ * Describes a member in the bug that Ongaro announced on raft-dev in July 2015. The first member has
+ * appended a change in term 1. The third leads term 2, and has replicated nothing yet. Of four voters,
+ * the two changes leave majorities that need not overlap.
  */
 function memberOfCompetingChanges(id: NodeId): MemberSpec {
   const leader = asNodeId(3);

@@ -1,4 +1,8 @@
-/** The built-in scenarios. Each begins in the state of the same name in built-in-states.ts. */
+/**
+ * The built-in scenarios, which `--scenario` selects. Each begins in the state of the same name in
+ * built-in-states.ts, and adds the faults that may follow, such as one crash and one restart of the
+ * leader.
+ */
 
 import { cartesianProduct } from "es-toolkit";
 
@@ -157,8 +161,8 @@ export const builtInScenarios: readonly Scenario[] = [
 ];
 
 /**
- * Returns the built-in scenario whose name no file or trace may give to another. The names that are newer
- * than 1.1.0 are not reserved, because existing files may have them.
+ * Returns the built-in scenario with this name, if files and traces are forbidden to reuse that name.
+ * Names that were added after 1.1.0 are not reserved, because existing files may have them.
  */
 export const findReservedScenario = (name: string): Scenario | undefined =>
   ["leader-down", "leader-stalls", "rejoin-2-behind"].includes(name)

@@ -15,8 +15,8 @@ type Cluster = readonly MemberSpec[];
 type QuorumTest = (isCounted: (member: MemberSpec) => boolean) => boolean;
 
 /**
- * Tests whether a scenario's own cluster may lack an invariant of Raft. If in doubt, as during a
- * membership change, the answer may be true for a state that Raft can reach.
+ * Tests whether a scenario's own cluster may lack an invariant of Raft. It errs on the safe side:
+ * during a membership change, for example, it may return true for a state that Raft can reach.
  */
 export function mayStartInconsistent({ cluster, voters: ids }: Scenario): boolean {
   if (cluster === undefined) return false;

@@ -33,7 +33,10 @@ import { createNode, type PersistentState } from "#model/raft/restart.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import type { MemberSpec } from "./scenarios.ts";
 
-/** @param specs - The specs of all members, in the order of their IDs. */
+/**
+ * Creates the node of an initial leader. `specs` has the specs of all members, in the order of their
+ * IDs.
+ */
 export function createLeaderNode(
   id: NodeId,
   disk: PersistentState,

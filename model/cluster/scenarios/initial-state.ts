@@ -5,9 +5,9 @@
  *
  *     { condition: "up", role: "leader", term: 7, commit: 20, log: [{ term: 7, last: 21 }] }
  *
- * A member is built in four steps. It loads its disk, as a follower. It takes the role that the spec gives
- * it. A variant module, if there is one, adds its own state. And the member is put into its condition, such
- * as down or just restarted.
+ * A member is built in four steps. It loads its disk, as a follower. It takes the role that the spec
+ * gives it. A variant module, if there is one, adds its custom state. And the member is put into its
+ * condition, such as down or just restarted.
  */
 
 import type { SearchConfig } from "#model/cluster/config.ts";
@@ -109,7 +109,8 @@ function findInitialMembership(scenario: Scenario, rules: RaftRules): Membership
 
 /**
  * Lists the members that the scenario adds, and that have yet to start. Such a member is down with an
- * empty log, is no voter, and no entry names it. Any other member may have run before, whatever its state.
+ * empty log, is not a voter, and no entry names it. Any other member may have run before, whatever its
+ * state.
  */
 function listNewMembers({ scenario, specs, membership }: ClusterSpec, rules: RaftRules): NodeId[] {
   if (membership === undefined) return [];

@@ -94,7 +94,7 @@ export interface Scenario {
    * candidate. Only the search for a follower's return uses it (checker/model-check/check/suite/faults/links.ts).
    */
   readonly sparesLeaders?: true;
-  /** Only a rollout has this. It says when an old member may become new. */
+  /** When an old member may restart with the new version. Only a rolling upgrade has this. */
   readonly upgrades?: UpgradeRule;
   /** Whether every server may stop applying committed entries at any time, and catch up later. */
   readonly appliesLate?: true;
@@ -151,7 +151,7 @@ export const listScenarioMembers = ({
     id: cluster?.[i]?.id ?? id,
   }));
 
-/** Tests whether a scenario's own cluster has other names than those that built-in roles refer to. */
+/** Tests whether a user's cluster names its members differently from the built-in scenarios. */
 export const hasOwnNames = (cluster: readonly InitialMemberSpec[] = []): boolean =>
   cluster.some(({ name }, i) => name !== incidentMembers[i]?.name);
 
@@ -272,7 +272,10 @@ export interface InitialMemberSpec {
    * from server logs.
    */
   readonly electionElapsed?: number;
-  /** Fields of a module's `own` that replace those from its `init`. Only the rejoin after a rollout has them. */
+  /**
+   * Values for a module's custom state, which replace those from its `init`. Only the rejoin after a
+   * rolling upgrade sets them.
+   */
   readonly own?: VariantModuleState;
 }
 

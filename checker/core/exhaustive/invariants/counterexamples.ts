@@ -1,9 +1,10 @@
 /**
- * Turns what a search for violations of invariants has met into findings.
+ * Turns the result of an invariant search into findings, with a trace for each violation.
  *
- * The explorer reports a violation as a path of merged states. We look for a shorter path, take its steps
- * again on concrete states, and record those as a trace. If it has met no violation, the verdict depends
- * on whether the search was complete.
+ * The search reports a violation as a path of merged states, whose terms may have been renumbered: a
+ * step in term 152 can appear as one in term 2. A user cannot replay that. So we look for a shorter
+ * path, take its steps again on concrete states, and record those as a trace. If the search found no
+ * violation, the verdict depends on whether it was complete.
  */
 
 import {
@@ -38,8 +39,8 @@ import { createReducedCluster } from "#model/reductions/compose.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { createModel, type InvariantModel } from "./request.ts";
 
-/** A violation, and the search that has met it. */
-interface MetViolation {
+/** A violation, and the search that found it. */
+interface FoundViolation {
   readonly setup: ModelSetup;
   readonly explored: ClusterSearchResult;
   readonly violation: InvariantViolation<Member, ClusterEnvironment>;
@@ -47,18 +48,18 @@ interface MetViolation {
   readonly isShortest: boolean;
 }
 
-type MetViolations = ReadonlyMap<ClusterInvariant, MetViolation>;
+type FoundViolations = ReadonlyMap<ClusterInvariant, FoundViolation>;
 
 function listViolations({ setup, properties }: InvariantModel, explored: ClusterSearchResult) {
-  const met = new Map<ClusterInvariant, MetViolation>();
+  const located = new Map<ClusterInvariant, FoundViolation>();
   for (const [i, property] of properties.entries()) {
     const violation = explored.violations[i];
     if (!violation) continue;
     // The search is breadth first, but partial-order reduction can add needless steps to a path.
     const isShortest = !setup.searchConfig.reductions.por || violation.depth <= 1;
-    met.set(property, { setup, explored, violation, isShortest });
+    located.set(property, { setup, explored, violation, isShortest });
   }
-  return met;
+  return located;
 }
 
 /** The state limit of the search for shorter paths, as a multiple of the states in the first search. */
@@ -72,10 +73,10 @@ const minShorteningStates = 50_000;
 export async function shortenViolations(
   model: InvariantModel,
   explored: ClusterSearchResult,
-): Promise<MetViolations> {
-  const met = listViolations(model, explored);
-  const properties = model.properties.filter((each) => met.get(each)?.isShortest === false);
-  if (properties.length === 0) return met;
+): Promise<FoundViolations> {
+  const located = listViolations(model, explored);
+  const properties = model.properties.filter((each) => located.get(each)?.isShortest === false);
+  if (properties.length === 0) return located;
 
   const setup = { ...model.setup, searchConfig: withoutPartialOrder(model.setup.searchConfig) };
   const unreduced = createModel({ ...model, setup, properties }, model.visits);
@@ -86,29 +87,29 @@ export async function shortenViolations(
   });
 
   for (const [property, shortest] of listViolations(unreduced, second)) {
-    const first = met.get(property)!;
+    const first = located.get(property)!;
     const isAsShort = first.violation.depth === shortest.violation.depth;
-    met.set(property, isAsShort ? { ...first, isShortest: true } : shortest);
+    located.set(property, isAsShort ? { ...first, isShortest: true } : shortest);
   }
-  return met;
+  return located;
 }
 
 const notShortestNote = "a shorter counterexample may exist";
 
-/** Returns a finding for each property, or "spurious" if no real execution has one of the violations. */
+/** Returns a finding for each property, or "spurious" if some violation occurs in no real execution. */
 export function recordFindings(
   model: InvariantModel,
   explored: ClusterSearchResult,
-  violations: MetViolations,
+  violations: FoundViolations,
 ): Finding[] | "spurious" {
   const findings: Finding[] = [];
   for (const [i, property] of model.properties.entries()) {
-    const met = violations.get(property);
-    const recording = met && recordCounterexample(model, met, property);
+    const located = violations.get(property);
+    const recording = located && recordCounterexample(model, located, property);
     if (recording?.kind === "spurious") return "spurious";
 
     if (recording?.kind === "recorded") {
-      const notes = met?.isShortest ? [] : [notShortestNote];
+      const notes = located?.isShortest ? [] : [notShortestNote];
       findings.push({ ...claimViolation(property, recording.trace), notes });
     } else {
       findings.push(
@@ -120,16 +121,17 @@ export function recordFindings(
 }
 
 /**
- * Returns a function that reports the violations of a running search, each one once. The search goes on
- * for the other invariants, and its thread may not survive that.
+ * Returns a function that reports each violation of a running search once, as a partial result. The
+ * search continues for the other invariants, and the violation would be lost if its thread were then
+ * terminated.
  */
 export function createAnnouncer(model: InvariantModel): (soFar: ClusterSearchResult) => void {
-  const announced = new Set<ClusterInvariant>();
+  const reported = new Set<ClusterInvariant>();
   return (soFar) => {
-    for (const [property, met] of listViolations(model, soFar)) {
-      if (announced.has(property)) continue;
-      announced.add(property);
-      const recording = recordCounterexample(model, met, property);
+    for (const [property, located] of listViolations(model, soFar)) {
+      if (reported.has(property)) continue;
+      reported.add(property);
+      const recording = recordCounterexample(model, located, property);
       if (recording.kind !== "recorded") continue;
       model.announce?.({ findings: [claimViolation(property, recording.trace)], searches: [] });
     }
@@ -140,19 +142,28 @@ type Recording =
   | { readonly kind: "recorded"; readonly trace: Trace }
   /** The violation exists only because a reduction has merged distinct states. */
   | { readonly kind: "spurious" }
-  /** The path is real, but its history excuses what its last state shows. A search of histories must decide. */
+  /**
+   * The path is real, and its last state looks like a violation, but the invariant's full definition
+   * allows it given the earlier steps. Other paths to that state may differ, so history-search.ts must
+   * decide.
+   */
   | { readonly kind: "excused" };
 
-/** @throws Error if the violation is not real, although no reduction can explain that. */
+/**
+ * Replays the path to a violation on concrete states, and records it as a trace.
+ *
+ * @throws Error if the violation is not real, although no reduction can explain that.
+ */
 function recordCounterexample(
   { visits }: InvariantModel,
-  { setup, explored, violation }: MetViolation,
+  { setup, explored, violation }: FoundViolation,
   property: ClusterInvariant,
 ): Recording {
   const cluster = withObservationFor([property], createReducedCluster(setup, stepNode));
   const sawRenumberedTerms = isUserProperty(property) && cluster.canonical !== null;
 
-  // Several steps may lead to the last state, of which only one violates a rule for steps.
+  // Several steps may lead to the last state. For an invariant on steps, we need the one that violates
+  // it.
   const isViolating = (before: ClusterState, after: ClusterState): boolean =>
     visits === "histories" || describeStepViolation(cluster, property, before, after) !== null;
   const path = concretizePath(cluster, violation.path().slice(1), isViolating);

@@ -1,13 +1,15 @@
 /**
- * Checks invariants on states with real terms, for any number of campaigns.
+ * Checks invariants on states with real terms, by raising a bound on campaigns step by step.
  *
- * A user's invariant may say "no term exceeds 160", so its search cannot simply renumber the terms. In a livelock
- * they grow forever, and the search would never end. It therefore allows only so many campaigns. If some execution
- * reaches that bound, renumbered-search.ts tries to do without one. For the invariants that it leaves open, we
- * double the bound until no execution reaches it, all are violated, or the search becomes too large.
+ * A user's invariant may say "no term exceeds 160", so its search cannot simply renumber the terms. In
+ * a livelock they grow forever, and the search would never end. It therefore allows only a fixed
+ * number of campaigns. If some execution reaches that bound, renumbered-search.ts tries to do without
+ * one. For the invariants that it leaves open, we double the bound until no execution reaches it, all
+ * are violated, or the search becomes too large.
  *
- * In the last case, an invariant "holds up to 16 election rounds". But it stays undecided unless it has been
- * tried on renumbered states without an objection, or else "no term exceeds 1,000" would pass.
+ * In the last case, we report that an invariant "holds up to 16 election rounds", but only if it also
+ * passed on the renumbered states. Otherwise it stays undecided, or "no term exceeds 1,000" would
+ * pass.
  */
 
 import { partition } from "es-toolkit";
@@ -22,16 +24,20 @@ import type { InvariantRequest } from "./request.ts";
 
 // These limits on states apply unless the user or the suite sets one.
 
-/** The livelock of etcd 3.1.4 has 650,000 states within eight campaigns, which take several seconds. */
+/** Enough for the livelock of etcd 3.1.4, which has 650,000 states within eight campaigns. */
 const maxStatesAfterDoubling = 700_000;
-/** It has 210,000 renumbered states, or 1.3 million if the terms of old entries matter. */
+/**
+ * The same livelock has 210,000 renumbered states, or 1.3 million if the terms of old entries matter.
+ */
 const maxRenumberedStates = 1_500_000;
 
 type Search<Outcome = MethodOutcome> = (request: InvariantRequest) => Promise<Outcome>;
 
 /**
+ * Runs `search`, and continues past its bound on campaigns if some execution reaches that.
+ *
  * @param request - Its setup must have the first bound on campaigns.
- * @param searchRenumbered - Is tried once that bound is reached.
+ * @param searchRenumbered - A search without a bound, which is tried before the bound is doubled.
  */
 export async function searchWithGrowingBound(
   request: InvariantRequest,
@@ -79,7 +85,11 @@ function holdUpTo(finding: Finding): Finding {
 const findSearchedCampaigns = (finding: Finding): number | undefined =>
   listReasons(finding).find((reason) => reason.kind === "moreCampaigns")?.searched;
 
-/** @param outcome - That of the request's own bound, which some execution has reached. */
+/**
+ * Searches again with twice the bound, for the invariants that are not yet violated.
+ *
+ * @param outcome - The outcome at the request's own bound, which some execution has reached.
+ */
 async function searchBeyondBound(
   request: InvariantRequest,
   search: Search,
@@ -90,7 +100,7 @@ async function searchBeyondBound(
 
   const bound = request.setup.searchConfig.bounds.maxCampaigns!;
   const doubled = withBound(narrowTo(open, request, maxStatesAfterDoubling), 2 * bound);
-  // Twice the campaigns are unlikely to fit where twice the states would not.
+  // Twice the campaigns usually need at least twice the states, so skip a search that would not fit.
   const mayFit = 2 * outcome.searches[0]!.states <= doubled.limits.options.maxStates;
   const larger = mayFit ? await searchWithGrowingBound(doubled, search) : null;
 
@@ -101,7 +111,10 @@ async function searchBeyondBound(
   return { findings: [...violated, ...findings], searches: (larger ?? outcome).searches };
 }
 
-/** Returns a request for the properties of some findings. It gets `maxStates` unless it has such a limit. */
+/**
+ * Restricts a request to the properties of `open`. `maxStates` applies unless it already has a state
+ * limit.
+ */
 function narrowTo(
   open: readonly Finding[],
   request: InvariantRequest,
@@ -120,7 +133,10 @@ function withBound(request: InvariantRequest, maxCampaigns: number): InvariantRe
   return { ...request, setup: { ...request.setup, searchConfig } };
 }
 
-/** Returns the finding of the largest bound whose search has finished. `finding` is that of `bound`. */
+/**
+ * Returns the finding of the largest bound whose search finished: `later`, or else `finding` at
+ * `bound`.
+ */
 function selectWidest(finding: Finding, later: Finding | undefined, bound: number): Finding {
   if (later && (later.verdict !== "undecided" || findSearchedCampaigns(later))) return later;
   if (finding.verdict === "undecided") return finding;

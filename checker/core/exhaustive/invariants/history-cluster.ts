@@ -1,12 +1,12 @@
 /**
- * Makes the states of a cluster remember their past, as far as some invariants need it.
+ * Adds a history variable to the states of a cluster, for invariants that concern a whole execution.
  *
- * For ElectionSafety, that is a list of facts such as "member 1 has led term 5" (see
- * properties/history.ts). It is kept in the shared state, so two executions that end in the same members
- * but have had different leaders lead to different states.
+ * For ElectionSafety, the history is a list of facts such as "member 1 has led term 5" (see
+ * properties/history.ts). It is kept in the shared state, so two executions that end with the same
+ * members but have had different leaders lead to different states.
  *
- * The facts name terms and members, which therefore must not be renumbered. A reduction may still reorder
- * steps, since each member notes the same facts in any order.
+ * The facts name terms and members, which therefore must not be renumbered. A reduction may still
+ * reorder steps, since each member records the same facts in any order.
  */
 
 import { isEqual } from "es-toolkit";
@@ -61,7 +61,8 @@ export function withHistory(
     guard(environment, effect: EffectWithStep) {
       const result = cluster.guard(environment, effect);
       if (result.refusedBy !== null) return result;
-      // The arrival of a step's messages has effects too, which must keep that step's violations.
+      // The messages that a step sends arrive as further effects, which have no `step`. They must
+      // leave the history unchanged, or the violations of that step would be lost.
       const before = getHistory(environment);
       const after = effect.step ? before.extend([effect.step]) : before;
       return { ...result, shared: { ...result.shared, history: after } };
@@ -83,7 +84,10 @@ export function withHistory(
   return { cluster: remembering, tests };
 }
 
-/** A member's step reaches the shared state only through its effect, so this adds what the history reads. */
+/**
+ * Adds each step's observations to its effect. The history is in the shared state, and an effect is
+ * the only way in which a member's step can reach that.
+ */
 const withObservedSteps = (cluster: ClusterTransitionSystem): ClusterTransitionSystem =>
   mapTransitions(cluster, (transition, member) => {
     const processIndex = member.node.id - 1;

@@ -1,13 +1,14 @@
 /**
  * Decides the invariants that concern a whole history, and not just one state.
  *
- * Suppose that member 1 leads term 5 and steps down, and then member 2 is elected in term 5. That violates
- * ElectionSafety, although no state has two leaders. States that remember their past would show it
- * (history-cluster.ts), but they cannot be renumbered, and there are far more of them.
+ * Suppose that member 1 leads term 5 and steps down, and then member 2 is elected in term 5. That
+ * violates ElectionSafety, although no state has two leaders. States that remember their past would
+ * show it (history-cluster.ts), but they cannot be renumbered, and there are far more of them.
  *
- * So we first search the usual states, and watch for any step that could lead to such a history
- * (past-monitor.ts). Correct rules seldom take one. If they do, the invariant is in *doubt*, and only a
- * search of histories can show that it holds.
+ * So we first search the ordinary states, and watch for any step that could lead to such a history
+ * (past-monitor.ts), such as a member forgetting its vote. A correct Raft seldom takes one. If it
+ * does, the invariant is _in doubt_: no violation is known, but only a search of histories can show
+ * that it holds.
  */
 
 import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
@@ -20,20 +21,25 @@ import type { Property } from "#checker/core/properties/properties.ts";
 import { PastMonitor } from "./past-monitor.ts";
 import type { InvariantModel, InvariantRequest } from "./request.ts";
 
-/** The size at which the search of the usual states first looks for doubts. */
+/** The number of states at which the first search first asks whether an invariant is in doubt. */
 const statesBeforeFirstLook = 20_000;
 
-/** A search of histories is often infinite, so it has a limit of its own. This one is for a first try. */
+/**
+ * The state limit for a quick search of histories. Such a search is often infinite, so it needs one.
+ */
 const statesOfFirstTry = 100_000;
 
-/** A serious try gets this many states for each of the usual ones, unless the user sets a limit. */
+/**
+ * The state limit for a full search of histories, per state of the first search. The user's limit
+ * wins.
+ */
 const historiesPerState = 8;
 
-/** Accompanies one search of the usual states, and searches the histories where that is needed. */
+/** Accompanies one search of the ordinary states, and searches the histories where that is needed. */
 export class HistorySearch {
   readonly #monitor: PastMonitor;
   #statesAtNextLook = statesBeforeFirstLook;
-  /** The outcome of a first try, if one was made while the usual states were being searched. */
+  /** The outcome of the quick search of histories, if one ran during the first search. */
   #firstTry: MethodOutcome | null = null;
 
   /** @param searchHistories - Runs a search of states that remember their past. */
@@ -50,8 +56,9 @@ export class HistorySearch {
   }
 
   /**
-   * Tries the histories once, as soon as a growing search has raised a doubt. A broken module may have
-   * endless states, none of which shows its violation, so we cannot wait for the end.
+   * Runs one quick search of histories as soon as the first search puts an invariant in doubt. A
+   * broken module may have infinitely many states, none of which shows its violation, so we cannot
+   * wait for the first search to end.
    *
    * @returns Whether every invariant is now known to be violated, so that the first search can stop.
    */
@@ -67,7 +74,10 @@ export class HistorySearch {
     return this.#firstTry.findings.filter(isViolated).length === open.length;
   }
 
-  /** Completes the outcome of the first search. An invariant whose doubt remains becomes unknown. */
+  /**
+   * Searches the histories for each invariant in doubt. If that does not decide it, it becomes
+   * unknown.
+   */
   async settleDoubts(first: MethodOutcome, explored: ClusterSearchResult): Promise<MethodOutcome> {
     const doubts = this.#listDoubts(first.findings, explored);
     const doubtful = this.model.properties.filter((property) => doubts.has(property));
@@ -92,7 +102,8 @@ export class HistorySearch {
     for (const [i, property] of this.model.properties.entries()) {
       if (violated.includes(property)) continue;
       if (explored.violations[i] !== null) {
-        // One history excused this state, but the search has merged it with others that may not.
+        // The state looked like a violation, but was legal after the one path that we replayed. Other
+        // paths to the same state may have a history in which it is not.
         doubts.set(property, { kind: "unconfirmedState" });
         continue;
       }
@@ -108,7 +119,7 @@ export class HistorySearch {
   ): Promise<MethodOutcome> {
     if (doubtful.length === 0) return { findings: [], searches: [] };
 
-    // If the first search is incomplete or has met a violation, a first try is all that is worthwhile.
+    // After an incomplete search or a violation, only the quick search is worth its time.
     const isClean = explored.frontier === 0 && explored.violations.every((found) => found === null);
     if (!isClean) return this.#firstTry ?? (await this.#search(doubtful, statesOfFirstTry));
 

@@ -1,14 +1,14 @@
 /**
  * Decides invariants by visiting every reachable state of a scenario.
  *
- * Take ElectionSafety, which says that no term ever has two leaders. The search tests each state for two
- * leaders of one term. If it finds such a state, the path to it becomes the counterexample.
+ * Take ElectionSafety, which says that no term ever has two leaders. The search tests each state for
+ * two leaders of one term. If it finds such a state, the path to it becomes the counterexample.
  *
  * Two things can make a further search necessary:
- * - The search merges similar states, so no real execution may follow that path. We then search again,
- *   and merge fewer.
- * - The two leaders may hold office at different times, so that no single state shows both.
- *   history-search.ts rules that out, or searches again with states that remember their past.
+ * - The search merges similar states, so the path may be _spurious_: no real execution follows it. We
+ *   then search again with fewer reductions.
+ * - The two leaders may lead at different times, so that no single state shows both. history-search.ts
+ *   rules that out, or searches again with states that remember their past.
  */
 
 import { orderDeliveries } from "#checker/core/exhaustive/delivery-order.ts";
@@ -63,7 +63,10 @@ export const invariantSearch: Method<ClusterInvariant> = {
 const boundsCampaigns = ({ searchConfig }: ModelSetup): boolean =>
   searchConfig.bounds.maxCampaigns !== null;
 
-/** Checks invariants with the reductions that `setup` enables, and with fewer if those mislead. */
+/**
+ * Checks invariants with the reductions that `setup` enables, and with fewer after a spurious
+ * violation.
+ */
 export async function searchInvariants(request: InvariantRequest): Promise<MethodOutcome> {
   const { setup } = request;
   const outcome = await searchStatesAndHistories(request);
@@ -72,7 +75,9 @@ export async function searchInvariants(request: InvariantRequest): Promise<Metho
   const searchConfig = withoutAbstraction(withoutTermNormalization(setup.searchConfig));
   const exact = { ...request, setup: { ...setup, searchConfig } };
   if (boundsCampaigns(setup)) return await searchExactly(exact);
-  // The violation may be real, but lie behind a gap of terms that takes many campaigns to close.
+  // Without renumbering, the terms can grow forever, so we need a bound on campaigns. It must be able
+  // to grow: a real violation may first require one member to catch up with another's much higher
+  // term.
   return await searchWithGrowingBound(exact, searchExactly);
 }
 
@@ -106,7 +111,9 @@ async function searchOnce(
   return { outcome: { findings, searches }, explored };
 }
 
-/** Searches the usual states, and then the histories for the invariants that those leave in doubt. */
+/**
+ * Searches the ordinary states, and then the histories for any invariant that those cannot establish.
+ */
 async function searchStatesAndHistories(
   request: InvariantRequest,
 ): Promise<MethodOutcome | "spurious"> {
@@ -119,7 +126,7 @@ async function searchStatesAndHistories(
   return await histories.settleDoubts(first.outcome, first.explored);
 }
 
-/** Runs the whole definitions of invariants, on states that remember their past. */
+/** Checks the full definitions of invariants, on states that remember their past. */
 async function searchHistories(request: InvariantRequest): Promise<MethodOutcome> {
   const setup = { ...request.setup, searchConfig: withoutRelabeling(request.setup.searchConfig) };
   const searched = await searchOnce(createModel({ ...request, setup }, "histories"));
@@ -136,7 +143,7 @@ function assertReal<Result>(result: Result | "spurious"): Result {
   return result;
 }
 
-/** The search below is part of a quick check, so it gets a few seconds. */
+/** The state limit of {@link reducedInvariantSearch}, which should take only a few seconds. */
 const maxReducedStates = 30_000;
 
 /**

@@ -1,9 +1,11 @@
 /**
  * Tests that a user's invariant only compares terms and indexes, as renumbered-search.ts assumes.
  *
- * The invariant sees each renumbered state several times: with the shortest and with huge distances wherever the
- * true ones are lost, and with its own constants there. So "no term exceeds 1,000" does not pass, and nor does "no
- * term is 1,000 ahead of its log".
+ * Renumbering keeps the order of the numbers, but loses their size. "No term exceeds 1,000" would hold
+ * in every renumbered state, although a livelock violates it. So we call the invariant several times
+ * on each state, with different numbers in place of the lost ones. Each choice is a _trial_: the
+ * smallest possible distances, huge ones, and values around the constants of the invariant itself.
+ * That also catches "no term is 1,000 ahead of its log".
  */
 
 import { memoize } from "es-toolkit";
@@ -23,19 +25,27 @@ import { termBlock } from "#model/reductions/dead-terms.ts";
 import { splitIntoGaps } from "#model/reductions/gaps.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 
-type Objection = ReturnType<NonNullable<ClusterInvariant["checkState"]>>;
+/** The message of a violation, or null if the invariant holds. */
+type CheckResult = ReturnType<NonNullable<ClusterInvariant["checkState"]>>;
 
 interface TrialOptions {
-  /** Changes a view before it gets other numbers. `lowest` is the lowest term of the members that are shown. */
+  /**
+   * Adjusts a view before its numbers are replaced. `lowest` is the lowest term of the members in the
+   * call.
+   */
   readonly prepare: (view: MemberView, lowest: number) => MemberView;
-  /** Whether the states are so many that each gets only one of the trials at a constant or an overflow. */
+  /** Set this if there are many states. Each then gets only one of the boundary trials, in rotation. */
   readonly takesTurns: boolean;
-  readonly runTrial: (check: () => Objection) => Objection;
+  /** Runs one trial, and may replace its result. */
+  readonly runTrial: (check: () => CheckResult) => CheckResult;
 }
 
 /** One choice of the numbers that renumbering has lost. */
 interface Trial {
-  /** The length of each large gap, and the distance between two dead terms. */
+  /**
+   * The length of each large gap, and the distance between two dead terms (those below every
+   * member's).
+   */
   readonly gap: number;
   /** The lowest term of a member, unless the dead terms need more room. */
   readonly lowestTerm: number;
@@ -52,7 +62,7 @@ const overflowTrials: readonly Trial[] = [
   { gap: 1, lowestTerm: 2 ** 32 - 1 },
 ];
 
-/** Returns an invariant of renumbered states, which is violated if the user's objects to any trial. */
+/** Returns an invariant for renumbered states, which is violated if the user's fails in any trial. */
 export function withNumberTrials(
   invariant: ClusterInvariant,
   { prepare, takesTurns, runTrial }: TrialOptions,
@@ -70,15 +80,15 @@ export function withNumberTrials(
   let calls = 0;
   function tryAll(
     members: readonly ObservableMemberState[],
-    check: (concrete: ObservableMemberState[]) => Objection,
-  ): Objection {
+    check: (concrete: ObservableMemberState[]) => CheckResult,
+  ): CheckResult {
     const lowest = Math.min(...members.map(({ term }) => term));
     const count = takesTurns ? 1 : maxBoundaryTrials;
     const first = count * (calls++ % Math.ceil(boundaryTrials.length / count));
     for (const trial of [...trialsOfEveryState, ...boundaryTrials.slice(first, first + count)]) {
       const concrete = members.map(getConverter(trial)(lowest));
-      const objection = runTrial(() => catchObjection(() => check(concrete)));
-      if (objection !== null) return objection;
+      const violation = runTrial(() => treatErrorAsViolation(() => check(concrete)));
+      if (violation !== null) return violation;
     }
     return null;
   }
@@ -92,14 +102,21 @@ export function withNumberTrials(
     checkTransition:
       checkTransition &&
       ((...step) => tryAll(step, ([before, after]) => checkTransition(before!, after!))),
-    // The exact search has shown that already.
+    // The search with real terms has already tested whether the invariant is vacuous.
     relevant: () => true,
   };
 }
 
-/** Enough for the overflows and two constants. If an invariant has more constants, the trials always take turns. */
+/**
+ * Enough for the overflows and two constants. With more constants, the states share the trials in
+ * rotation.
+ */
 const maxBoundaryTrials = 14;
 
+/**
+ * Lists trials that set a gap or a term to just below, at, and just above each constant of the
+ * invariant.
+ */
 function listConstantTrials(invariant: ClusterInvariant): Trial[] {
   const constants = isUserProperty(invariant) ? invariant.listConstants() : [];
   return constants
@@ -111,8 +128,11 @@ function listConstantTrials(invariant: ClusterInvariant): Trial[] {
     ]);
 }
 
-/** An invariant may read a hidden value, or throw on numbers that no real state has. */
-function catchObjection(check: () => Objection): Objection {
+/**
+ * Runs a check, and counts a UsageError as a failed trial. The invariant may have read a hidden value,
+ * or thrown on numbers that no real state has, and neither should end the whole check.
+ */
+function treatErrorAsViolation(check: () => CheckResult): CheckResult {
   try {
     return check();
   } catch (error) {
@@ -123,6 +143,7 @@ function catchObjection(check: () => Objection): Objection {
 
 const numberedFields = new Set([...termFieldNames, ...logIndexFieldNames]);
 
+/** Replaces the renumbered terms and indexes of a view by the numbers that a trial chooses. */
 function undoRenumbering(view: MemberView, { gap, lowestTerm }: Trial, lowest: number): MemberView {
   const deadTerms = splitNumber(lowest).small;
   function spreadTerm(term: number): number {
@@ -139,5 +160,7 @@ function undoRenumbering(view: MemberView, { gap, lowestTerm }: Trial, lowest: n
   });
 }
 
-/** The block of a term is only its mark. */
+/**
+ * Splits a number into its small part and its large gaps. Multiples of `termBlock` only mark a term.
+ */
 const splitNumber = (number: number) => splitIntoGaps(number % termBlock);

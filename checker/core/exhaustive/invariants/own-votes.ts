@@ -1,13 +1,13 @@
 /**
- * Notices votes that VoteOncePerTerm cannot see.
+ * Detects votes that VoteOncePerTerm cannot see.
  *
- * That invariant knows etcd's MsgVoteResp, and the field `node.vote`. A module may instead grant its vote
- * with a message of its own, say "Ballot", and store nothing. It could then vote twice in a term, and the
- * invariant would still hold.
+ * That invariant knows etcd's MsgVoteResp, and the field `node.vote`. A module may instead grant its
+ * vote with a custom message, say "Ballot", and store nothing. It could then vote twice in a term, and
+ * the invariant would still hold.
  *
- * So we take a module's message for a vote if a candidate counts one like it anywhere in the search. That
- * is too little for a counterexample. But unless every sender of such a message has recorded its vote,
- * the invariant is not known to hold.
+ * So we treat a custom message as a vote if a candidate counts one like it anywhere in the search.
+ * That is a heuristic, so it cannot give a counterexample. But if any sender of such a message has not
+ * stored its vote, we report the invariant as unknown instead of "holds".
  */
 
 import { weaken, type Finding } from "#checker/core/findings/finding.ts";
@@ -54,8 +54,8 @@ const countVotes = ({ votes }: NodeState): number => votes.filter(({ granted }) 
 /** Identifies a message without its sender, its receiver, and the terms and indexes that a search renumbers. */
 const toBallotKey = memoizeByObject(({ type, to, reject, context, own = {} }: Message): string => {
   const fields = Object.entries(own).filter(([name]) => classifyOwnField(name) === null);
-  // A vote that is announced to all members names its candidate, and only that one counts it. So of a
-  // field that names the receiver, the key keeps just that fact.
+  // A vote that is broadcast to all members names its candidate, and only that one counts it. So for a
+  // field that names the receiver, the key has just the field's name.
   const values = fields.sort().map(([name, value]) => (value === to ? name : [name, value]));
   return JSON.stringify([type, reject, context, values]);
 });

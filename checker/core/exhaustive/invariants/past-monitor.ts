@@ -1,10 +1,12 @@
 /**
- * Watches the steps of a search, to tell whether its states imply an invariant for whole histories.
+ * Watches the steps of a search, to tell whether an invariant that holds in every state also holds for
+ * whole histories. For example, does "no state has two leaders of one term" imply that no term ever
+ * has two? If so, history-search.ts can skip its much larger search.
  *
- * It knows two arguments, of which either is enough. The usual one is Raft's own proof: if every step
- * obeys the rules of step-rules.ts, no history can violate the invariants. That proof needs a consistent
- * initial state and unchanged majorities, so it fails if, say, the membership changes. For such scenarios
- * there is the argument of term-order.ts.
+ * Either of two arguments is enough. The usual one is Raft's own proof: if every step obeys the rules
+ * of step-rules.ts, no history can violate the invariants. That proof needs a consistent initial state
+ * and unchanged majorities, so it fails if, say, the membership changes. For such scenarios there is
+ * the argument of term-order.ts.
  */
 
 import type { ClusterSearchResult } from "#checker/core/exhaustive/incompleteness.ts";
@@ -52,7 +54,8 @@ export class PastMonitor {
   }
 
   #watch(member: Member, enabled: EnabledMemberTransitions): EnabledMemberTransitions {
-    // For a module's restart, a crashed node may keep the role that it has lost.
+    // A crashed node may still carry its old role, for a module's restart code to read. It no longer
+    // leads.
     const before: NodeState = member.up ? member.node : { ...member.node, role: "follower" };
     for (const { action, localState, sent } of enabled.transitions) {
       const received = "message" in action ? action.message : undefined;

@@ -1,22 +1,26 @@
 /**
  * Shows that a user's invariant holds throughout a livelock, although the terms grow without end.
  *
- * Take "nobody follows a member of its own term that is no leader". It only compares terms, so it cannot tell the
- * terms 151 and 152 from 161 and 162. A search that renumbers them (model/reductions/renumbering.ts) is finite.
+ * Take "nobody follows a member of its own term that is not a leader". It only compares terms, so it
+ * cannot tell the terms 151 and 152 from 161 and 162. A search that renumbers them
+ * (model/reductions/renumbering.ts) is finite.
  *
  * ## Why this is sound
  *
- * No other reduction applies. So if the search reaches no bound, each reachable state and step has a renumbered
- * one in the graph. What the invariant sees of that differs in three ways:
+ * No other reduction applies. So if the search reaches no bound, each reachable state and step has a
+ * renumbered one in the graph. What the invariant sees of that differs in three ways:
  *
- * 1. Its terms and indexes have other values, but the same order. We assume that the invariant only compares them,
- *    as we do for a module, and the verdict says so. number-trials.ts tests that.
- * 2. Old terms may be merged, and their runs joined. So each term that may stand for several is hidden.
- * 3. At first, timers and messages are hidden too, so that one call of the invariant covers a hundred states.
+ * 1. Its terms and indexes have other values, but the same order. We assume that the invariant only
+ *    compares them, as we do for a module, and the verdict says so. number-trials.ts tests that.
+ * 2. Old terms may be merged, and their log segments joined. So each term that may stand for several
+ *    is hidden, which means that we detect any read of it.
+ * 3. At first, timers and messages are hidden too, so that one call of the invariant covers a hundred
+ *    states.
  *
- * An invariant is pure, so it cannot depend on a value that it does not read. If it reads a hidden one, the search
- * begins again with more {@link Detail}. If there is no more, the invariant is left open, as one is that goes
- * through the runs of a growing log. So is one that objects, because that may be to a state that is not real.
+ * An invariant is pure, so it cannot depend on a value that it does not read. If it reads a hidden
+ * one, the search begins again with more {@link Detail}. If no more detail is available, the invariant
+ * stays undecided. That happens to one that iterates over the segments of a growing log. An invariant
+ * that fails also stays undecided, because the failing state may not be a real one.
  */
 
 import { cloneDeepWith } from "es-toolkit";
@@ -45,19 +49,26 @@ import { createModel, type InvariantRequest } from "./request.ts";
 export interface RenumberedOutcome {
   /** The invariants that hold for any number of campaigns. */
   readonly proved: readonly ClusterInvariant[];
-  /** All that have not objected. Some may have read merged terms, or the search may be incomplete. */
+  /**
+   * The invariants that never failed. Some may have read merged terms, or the search may be
+   * incomplete.
+   */
   readonly unrefuted: readonly ClusterInvariant[];
   readonly searches: MethodOutcome["searches"];
 }
 
 /**
- * What a search shows only once an invariant has asked for it. Without "oldTerms", every term below those of the
- * members is hidden. With it, the search has `copiesTerms`: it spares each term at which an index of the state points,
- * and marks the merged ones. That takes up to six times the states.
+ * A part of the state that stays hidden until an invariant reads it. Without "oldTerms", every term
+ * below those of the members is hidden. With it, the search sets `copiesTerms`: it keeps apart each
+ * term to which an index of the state points, and marks the merged ones. That takes up to six times
+ * the states.
  */
 type Detail = "oldTerms" | "timersAndMessages";
 
-/** The request's setup must have no reduction. */
+/**
+ * Searches with ever more detail, until no invariant reads more. The request's setup must have no
+ * reduction.
+ */
 export async function searchRenumberedStates(
   request: InvariantRequest,
 ): Promise<RenumberedOutcome> {
@@ -69,7 +80,8 @@ export async function searchRenumberedStates(
       details.add(outcome);
     } catch (error) {
       if (!(error instanceof TermNormalizationError)) throw error;
-      // The module has failed its audit, perhaps only because it copies old terms.
+      // The module's steps do not commute with renumbering. The cause may be only that it copies old
+      // terms, which the detail "oldTerms" allows for.
       if (details.has("oldTerms")) return { proved: [], unrefuted: [], searches: [] };
       details.add("oldTerms");
     }
@@ -82,7 +94,7 @@ async function searchWithDetails(
   details: ReadonlySet<Detail>,
 ): Promise<RenumberedOutcome | Detail> {
   let missing: Detail | undefined;
-  // An invariant may catch the error, so the reads are counted.
+  // Reading a hidden value throws, but an invariant may catch that error, so we also count the reads.
   let hiddenReads = 0;
   const hide = (detail: Detail) =>
     hideValue(() => {
@@ -129,7 +141,10 @@ async function searchWithDetails(
   };
 }
 
-/** The explorer skips a step that changes only what is hidden, so we show such a step in each state instead. */
+/**
+ * Also checks a step invariant on a step that changes nothing, in every state. The search skips any
+ * step that changes only hidden values, and to the invariant such a step looks like this one.
+ */
 function withStuttering(invariant: ClusterInvariant): ClusterInvariant {
   const { checkState, checkTransition } = invariant;
   if (checkTransition === null) return invariant;
@@ -154,7 +169,10 @@ const hideTimersAndMessages = (
     })),
 });
 
-/** A list of runs is hidden as a whole, because those of merged terms are joined. */
+/**
+ * Hides each term that may be merged. A log's segments are hidden together, as merging also joins
+ * those.
+ */
 const hideTerms = (
   view: MemberView,
   mayBeMerged: (term: number) => boolean,

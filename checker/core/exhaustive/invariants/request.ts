@@ -1,4 +1,10 @@
-/** Defines what one search for violations of invariants is asked, and builds the model that it explores. */
+/**
+ * Defines the input of one invariant search, and builds the model that it explores.
+ *
+ * A request says what to check, such as ElectionSafety after a reboot. Its model adds the transition
+ * system. One request can have two models: the ordinary states, and the states with a history
+ * (history-search.ts).
+ */
 
 import type { Limits } from "#checker/core/explore/limits.ts";
 import type { ReportPartialResult } from "#checker/core/findings/method.ts";
@@ -13,6 +19,7 @@ export interface InvariantRequest {
   readonly setup: ModelSetup;
   readonly properties: readonly ClusterInvariant[];
   readonly limits: Limits;
+  /** Receives each violation as soon as it is found, before the search ends. */
   readonly announce?: ReportPartialResult | undefined;
 }
 
@@ -20,7 +27,7 @@ export interface InvariantModel extends InvariantRequest {
   /** Whether the search visits the cluster's usual states, or states that also remember their past. */
   readonly visits: "states" | "histories";
   readonly cluster: ClusterTransitionSystem;
-  /** The form in which the explorer tests each property. It lists its violations in this order too. */
+  /** The form in which the search tests each property. It lists its violations in this order too. */
   readonly tests: readonly ClusterInvariant[];
 }
 

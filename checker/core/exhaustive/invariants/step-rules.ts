@@ -1,30 +1,32 @@
 /**
  * Proves invariants about whole histories from rules about single steps.
  *
- * "No member votes twice in a term" refers to the past. A search could keep every vote in its states, but
- * would then have far more of them. Instead it tests that no step lowers a term (`keepsTerm`), and that each
- * vote is recorded and stays so (`recordsVotes`). If every step obeys both rules, the invariant follows.
+ * "No member votes twice in a term" refers to the past. A search could keep every vote in its states,
+ * but would then have far more of them. Instead it tests that no step lowers a term (`keepsTerm`), and
+ * that each vote is recorded and never forgotten (`recordsVotes`). If every step obeys both rules, the
+ * invariant follows.
  *
- * The rules are stronger than the invariants. So a broken rule is no violation: it only voids this proof.
+ * The rules are stronger than the invariants. So a broken rule is not a violation. It only means that
+ * this proof does not apply, and history-search.ts must then search the histories.
  *
  * ## Soundness
  *
  * This is the proof of Raft §5.2 to §5.4. It assumes that the search has also run each invariant's
  * `checkState` and `checkTransition`.
  *
- * - VoteOncePerTerm. See above.
+ * - VoteOncePerTerm follows from `keepsTerm` and `recordsVotes`, as above.
  * - LeaderAppendOnly. A member leads a term only once (`campaignsOnce`), so single steps cover all of
  *   its leadership.
- * - ElectionSafety. A leader has the votes of a majority of the initial voters (`needsMajorityOfVotes`),
- *   and two majorities share a voter. If the initial state shows that a term had a leader, no majority is
- *   free to vote in that term (`startsIntact`, `refusesLedTerm`).
+ * - ElectionSafety. A leader has the votes of a majority of the initial voters
+ *   (`needsMajorityOfVotes`), and two majorities share a voter. If the initial state shows that a term
+ *   had a leader, no majority is free to vote in that term (`startsIntact`, `refusesLedTerm`).
  * - LogMatching. Only the one leader of a term creates its entries, each at a new index. Every other
  *   log or message copies an entry together with its predecessor (`copiesEntries`).
  * - LeaderCompleteness. An entry is first committed by a leader, together with an entry of the leader's
  *   term that a majority has acknowledged (`commitsByMajority`, `reportsTruly`). Take the first later
- *   leader that lacks the entry. One of its voters had acknowledged the entry, and has kept it, since only
- *   a leader's conflicting entry can replace it (`dropsOnlyReplaced`). That voter grants its vote only to a log
- *   that is as up to date (`votesForLaterLog`), which then has the entry too.
+ *   leader that lacks the entry. One of its voters had acknowledged the entry, and has kept it, since
+ *   only a leader's conflicting entry can replace it (`dropsOnlyReplaced`). That voter grants its vote
+ *   only to a log that is as up to date (`votesForLaterLog`), which then has the entry too.
  * - StateMachineSafety and CommittedEntriesSurvive. A member commits or replaces entries only as the
  *   leader of its term has them, and that leader has all that was committed before. Neither argument
  *   reads an old commit index, so a restart may forget it.
@@ -52,14 +54,18 @@ export interface MonitoredStep {
   readonly sent: readonly Message[];
 }
 
-/** Something that a search has tested, and on which an argument may rest. */
+/** A fact that the search tests, and on which the proof of an invariant relies. */
 export interface Assumption {
-  /** A clause that says what happens if it is false. */
+  /** Describes its failure for the user, as in "a term decreases". */
   readonly otherwise: string;
 }
 
 export interface StepRule extends Assumption {
-  /** @param voters - The initial voters, even if the membership has changed since. */
+  /**
+   * Tests one step against the rule.
+   *
+   * @param voters - The initial voters, even if the membership has changed since.
+   */
   readonly isObeyed: (step: MonitoredStep, voters: readonly NodeId[]) => boolean;
 }
 
@@ -69,7 +75,7 @@ export const becomesLeader = ({
 }: Pick<MonitoredStep, "before" | "after">): boolean =>
   after.role === "leader" && (before.role !== "leader" || before.term !== after.term);
 
-/** Tests whether a member leads its new term at either end of a step. */
+/** Tests whether a member is the leader of its final term, either before or after a step. */
 const actsAsLeader = ({ before, after }: MonitoredStep): boolean =>
   after.role === "leader" || (before.role === "leader" && before.term === after.term);
 
@@ -78,7 +84,7 @@ const isMajority = (voters: readonly NodeId[], isCounted: (id: NodeId) => boolea
 
 const carriesEntries = ({ type }: Message): boolean => type === "MsgApp" || type === "MsgSnap";
 
-/** Returns the part of its sender's log that a message names. */
+/** Returns the part of the sender's log that a message carries: its entries, and the one before them. */
 const toLog = ({ logTerm, index, entries }: Message): RaftLog => ({
   base: { term: logTerm, last: index },
   runs: entries,
@@ -95,14 +101,17 @@ const losesEntry = ({ before, after }: MonitoredStep): boolean =>
 const findFirstNewIndex = ({ before, after }: MonitoredStep): number | null =>
   findMissingEntry(before.log, after.log);
 
-/** Returns the message of a step if it has the member's new term. */
+/** Returns the received message, if its term is the member's term after the step. */
 const findCurrentMessage = ({ received, after }: MonitoredStep): Message | undefined =>
   received?.term === after.term ? received : undefined;
 
 const isAcceptance = (message: Message | undefined, type: Message["type"]): message is Message =>
   message?.type === type && !message.reject;
 
-/** Returns the index up to which an append or a snapshot shows that a log is its leader's, or 0. */
+/**
+ * Returns the index up to which the received append or snapshot proves the log to match the leader's,
+ * or 0.
+ */
 function findVerifiedIndex(step: MonitoredStep): number {
   const message = findCurrentMessage(step);
   if (message === undefined || !carriesEntries(message)) return 0;
@@ -112,7 +121,10 @@ function findVerifiedIndex(step: MonitoredStep): number {
   return overlaps && findFirstLogConflict(log, offered, end) === undefined ? end : 0;
 }
 
-/** Returns the index up to which a member has acknowledged a leader's log in its present term. */
+/**
+ * Returns the index up to which member `id` has acknowledged the log of the leader that takes this
+ * step.
+ */
 function findAcknowledgedIndex(step: MonitoredStep, id: NodeId): number {
   const { before, after } = step;
   if (id === after.id) return lastIndex(after.log);
@@ -163,8 +175,8 @@ export const needsMajorityOfVotes: StepRule = {
 };
 
 /**
- * An initial state need not record the votes that have elected a leader. So an entry of the present term
- * must keep a member from voting in that term, as a recorded vote would.
+ * An initial state need not record the votes that elected a leader. So a member with an entry of its
+ * current term must not vote in that term, just as if it had recorded a vote.
  */
 export const refusesLedTerm: StepRule = {
   otherwise: "a member may vote in a term of which it has had an entry",
@@ -221,6 +233,10 @@ export const dropsOnlyReplaced: StepRule = {
   },
 };
 
+/**
+ * The election restriction (Raft §5.4.1): a vote goes only to a candidate whose log is at least as up
+ * to date.
+ */
 export const votesForLaterLog: StepRule = {
   otherwise: "a member votes for a candidate whose log may be behind its own",
   isObeyed(step) {
@@ -235,6 +251,7 @@ export const votesForLaterLog: StepRule = {
   },
 };
 
+/** No acknowledgment, commit index or match index claims more than its member has verified. */
 export const reportsTruly: StepRule = {
   otherwise: "a member claims more than it knows to be replicated or committed",
   isObeyed(step) {
@@ -272,6 +289,10 @@ function isJustified(
   }
 }
 
+/**
+ * A leader commits only an entry of its own term that a majority has (Raft §5.4.2). A follower commits
+ * only what its leader has reported as committed.
+ */
 export const commitsByMajority: StepRule = {
   otherwise: "a member commits an entry that no majority of the initial voters has acknowledged",
   isObeyed(step, voters) {
@@ -283,8 +304,8 @@ export const commitsByMajority: StepRule = {
     }
     const message = findCurrentMessage(step);
     if (message?.type === "MsgHeartbeat") return commit <= message.commit;
-    const isAnnounced = message?.type === "MsgSnap" || commit <= (message?.commit ?? 0);
-    return isAnnounced && commit <= findVerifiedIndex(step);
+    const isCommittedByLeader = message?.type === "MsgSnap" || commit <= (message?.commit ?? 0);
+    return isCommittedByLeader && commit <= findVerifiedIndex(step);
   },
 };
 
@@ -295,6 +316,7 @@ export const keepsCommitIndex: StepRule = {
 
 const startsIntact: Assumption = { otherwise: "the initial state may lack Raft's invariants" };
 
+/** The assumptions from which it follows that a term has at most one leader. */
 const oneLeader = [
   keepsTerm,
   campaignsOnce,
@@ -341,11 +363,11 @@ export class StepRuleMonitor {
 
     // A leader's match indexes may be wrong from the beginning: the scenario may set them, or an older
     // leader may yet overwrite the entries that they count.
-    const isRecordDoubtful =
+    const mayHaveWrongMatchIndexes =
       scenario.cluster?.some(({ progress }) => progress !== undefined) === true ||
       initial.filter(({ role }) => role === "leader").length > 1 ||
       hasFalseAcknowledgment(initial);
-    if (isRecordDoubtful) this.#broken.add(reportsTruly);
+    if (mayHaveWrongMatchIndexes) this.#broken.add(reportsTruly);
 
     if (mayStartInconsistent(scenario)) this.#broken.add(startsIntact);
     // A restart just before the initial state may have lowered the commit index that the scenario gives.
@@ -357,7 +379,7 @@ export class StepRuleMonitor {
     for (const rule of stepRules) if (!rule.isObeyed(step, this.#voters)) this.#broken.add(rule);
   }
 
-  /** Returns the first of some assumptions that is known to be false. */
+  /** Returns the first of these assumptions that is known to be false. */
   findBroken(assumptions: readonly Assumption[]): Assumption | undefined {
     return assumptions.find((assumption) => this.#broken.has(assumption));
   }

@@ -1,7 +1,10 @@
 /**
- * An argument that the states of a search imply four invariants for whole histories. Unlike Raft's own
- * proof (step-rules.ts), it counts no majorities. Instead it needs leaders and commits to come in the
- * order of their terms, as they mostly do on a synchronous network.
+ * Proves four invariants for whole histories, in scenarios where Raft's own proof (step-rules.ts) does
+ * not apply.
+ *
+ * That proof counts majorities of the initial voters, so it fails after a membership change, for
+ * example. This one counts no majorities. Instead it needs leaders and commits to come in the order of
+ * their terms, as they mostly do on a synchronous network.
  *
  * ## Soundness
  *
@@ -12,9 +15,9 @@
  * 2. Every new leader has all entries that some member has committed.
  * 3. An entry that no member has committed yet is committed only from the log of the leader of M.
  *
- * By 1, each election raises M to its own term, so no term has two leaders (ElectionSafety). LogMatching
- * then follows as in step-rules.ts. By 2 and 3, no leader lacks a committed entry (LeaderCompleteness),
- * so no other entry is ever committed in its place (StateMachineSafety).
+ * By 1, each election raises M to its own term, so no term has two leaders (ElectionSafety).
+ * LogMatching then follows as in step-rules.ts. By 2 and 3, no leader lacks a committed entry
+ * (LeaderCompleteness), so no other entry is ever committed in its place (StateMachineSafety).
  */
 
 import type { ClusterSearchResult } from "#checker/core/exhaustive/incompleteness.ts";
@@ -45,11 +48,12 @@ export const assumptionsOfTermOrder = [
 ];
 
 /**
- * The conditions compare one member's step with the logs of all members. But a search computes each step
- * once, from that member alone. So this notes the steps, and later tests them in every state that has them.
+ * Tests the three conditions. They compare one member's step with the logs of all members, but a search
+ * computes each step only once, from that member's state alone. So the monitor records the steps during
+ * the search, and afterward tests each one in every cluster state in which it is enabled.
  */
 export class TermOrderMonitor {
-  /** For a member's state, its steps in which it is elected or commits an entry. */
+  /** For a member's state, the steps in which it is elected or advances its commit index. */
   readonly #advances = new WeakMap<Member, readonly rules.MonitoredStep[]>();
 
   constructor(private readonly cluster: ClusterTransitionSystem) {}
@@ -75,7 +79,10 @@ export class TermOrderMonitor {
     return steps.some((step) => !isStepInOrder(step, nodes));
   }
 
-  /** Identifies all that the conditions read of a member, so that similar states are tested only once. */
+  /**
+   * Returns a key for everything that the conditions read of a member. States with equal keys are
+   * tested once.
+   */
   #toKey(member: Member): string {
     const inSteps = this.#listAdvances(member).flatMap(({ before, after }) => [before, after]);
     const nodes = [member.node, ...inSteps];
@@ -97,7 +104,8 @@ function isStepInOrder(step: rules.MonitoredStep, nodes: readonly NodeState[]): 
   if (rules.becomesLeader(step))
     return term > highestTerm && hasEntryOfOwnTerm && hasAllCommitted(step.after, nodes);
 
-  // Condition 3. Only its leader creates the entries of a term, so a log that ends in M is a copy of that one's.
+  // Condition 3. Only the leader of a term creates its entries, so a log that ends in term M is a copy
+  // of that leader's.
   const hasLogOfLatestLeader = term >= highestTerm && hasEntryOfOwnTerm;
   const hasCommittedAlready = (node: NodeState): boolean =>
     node.log.base.last <= commit &&
@@ -106,14 +114,17 @@ function isStepInOrder(step: rules.MonitoredStep, nodes: readonly NodeState[]): 
   return hasLogOfLatestLeader || nodes.some(hasCommittedAlready);
 }
 
-/** Returns M. */
+/** Returns M, the highest term of any entry in any log. */
 const findHighestEntryTerm = (nodes: readonly NodeState[]): number =>
   Math.max(...nodes.map(({ log }) => lastTerm(log)));
 
 const hasAllCommitted = ({ log }: NodeState, nodes: readonly NodeState[]): boolean =>
   nodes.every((node) => findMissingEntry(log, node.log, node.commit) === null);
 
-/** Tests the base of the induction: the initial state must be one that steps in order could have left. */
+/**
+ * Tests the base case of the induction: steps that obey the conditions could have led to the initial
+ * state.
+ */
 function startsInOrder(cluster: ClusterTransitionSystem): boolean {
   const [state] = cluster.initial;
   const localStates = state.localStates.map((member, i) => cluster.observe(i, member));

@@ -1,9 +1,10 @@
 /**
- * Refutes a scenario whose initial state already violates an invariant of safety.
+ * Reports a scenario whose initial state already violates a safety invariant.
  *
- * Suppose that two members begin with different committed entries, and only liveness is asked. The judge
- * would report the conflict along with a livelock, so a variant with one would seem to be unsafe. A variant
- * without one has no trace to judge, and would pass. So the initial state is tested first, whatever is asked.
+ * Suppose that two members begin with different committed entries, and the user checks only liveness.
+ * If a variant has a livelock, the judge replays it and also reports the conflict, so that variant
+ * seems unsafe. A variant without a livelock has no trace to replay, and would pass from the same
+ * broken state. So we test the initial state first, whichever properties were requested.
  */
 
 import { omit, sortBy } from "es-toolkit";
@@ -22,7 +23,7 @@ import { invariantSearch } from "./invariant-search.ts";
 /**
  * Returns a method that reports the violations of the initial state, or null if there are none.
  *
- * @param skipped - The names of the invariants that the user has left out.
+ * @param skipped - The names of the invariants that the user has skipped.
  */
 export function refuteUnsafeStart(given: ModelSetup, skipped: readonly string[]): Method | null {
   if (given.scenario.cluster === undefined) return null;

@@ -1,8 +1,13 @@
 /**
- * Restricts a cluster to one schedule: each member always draws the same election timeout, members
- * tick in order, and messages are delivered at once, in order. Without faults, a single execution
- * remains, so a livelock can be followed in a cluster of any size. Nothing is added, so every
- * execution of the restricted cluster is an execution of the original one.
+ * Restricts a cluster to one deterministic schedule, to find livelocks in clusters too large to
+ * explore.
+ *
+ * Each member always uses the same election timeout, members tick in order, and messages are delivered
+ * at once, in order. For example, a member with a stale log always times out one tick before the
+ * others. Without faults, a single execution remains, so we can follow it in a cluster of any size.
+ *
+ * The restriction only removes steps. A livelock that it shows is therefore real, but its absence
+ * proves nothing.
  */
 
 import { sortBy, uniqBy } from "es-toolkit";
@@ -31,7 +36,8 @@ const timeoutOffsets = [
 /**
  * Lists assignments of an election timeout, in ticks, to each member.
  *
- * @param targets - The members that may fail. If logs are equally long, theirs may fall behind.
+ * @param targets - The members that may fail. Among equally long logs, theirs counts as the shortest,
+ *   because it may fall behind.
  */
 export function listTimeoutAssignments(
   cluster: ClusterTransitionSystem,
@@ -52,7 +58,7 @@ export function listTimeoutAssignments(
 }
 
 /**
- * Returns the restricted cluster. The original must draw its timeouts lazily, so that each tick of a
+ * Returns the restricted cluster. The original must choose its timeouts lazily, so that each tick of a
  * follower comes in two versions: one on which its timeout `fires`, and one on which it does not.
  *
  * @param timeouts - One for each member, in ticks.
@@ -108,7 +114,8 @@ function selectTicks(
 ): { mayFire: boolean; mayWait: boolean } {
   const canFire = enabled.some(({ action }) => "fires" in action && action.fires);
   const isDue = canFire && node.electionElapsed + 1 >= timeout;
-  // The budget for an isolated member's campaigns may refuse this one. Time must then pass without it.
+  // The budget for an isolated member's campaigns may forbid this timeout. Time must then pass without
+  // it.
   const mayBeRefused = enabled.some(({ sharedEffect }) => sharedEffect?.spends === "soloCampaigns");
   return { mayFire: isDue, mayWait: !isDue || mayBeRefused };
 }

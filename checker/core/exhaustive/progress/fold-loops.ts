@@ -1,10 +1,11 @@
 /**
- * Finds the loops of a folded state graph (see fold.ts), and a counterexample for each.
+ * Finds the livelocks in the diagram of a state graph (see fold.ts), and a counterexample for each.
  *
- * Folding invents cycles, because an arrow may leave a box from a state that the previous arrow never
- * leads to. For example, "no leader" and "leader at risk" can have arrows in both directions, although
- * every execution ends with a stable leader. So a set of arrows counts as a *loop* only if the graph
- * itself has a livelock that takes just those arrows, and the judge confirms it.
+ * The diagram has cycles that the graph does not, because an arrow may leave a box from a state that
+ * the previous arrow never leads to. For example, "no leader" and "leader at risk" can have arrows in
+ * both directions, although every execution ends with a stable leader. So a set of arrows counts as a
+ * *loop* only if the graph itself has a livelock that takes just those arrows, and the judge confirms
+ * it.
  */
 
 import { memoize, sortBy, without } from "es-toolkit";
@@ -36,7 +37,10 @@ export const noArrow = -1;
 interface Loop {
   /** The indexes of its arrows, in ascending order. */
   readonly arrows: number[];
-  /** The arrow for which the loop is minimal. A livelock within `arrows` that takes it takes them all. */
+  /**
+   * The arrow for which the loop is minimal: any livelock within `arrows` that takes this one takes
+   * them all.
+   */
   readonly through: number;
 }
 
@@ -67,7 +71,7 @@ export function findLoops(folded: FoldedGraph, allArrows: number[]): Loop[] | "w
   return sortBy(loops, [({ arrows }) => arrows[0]]);
 }
 
-/** Leaves out one arrow after another, as long as a livelock still takes the arrow `through`. */
+/** Removes one arrow after another, as long as some livelock still takes the arrow `through`. */
 function shrinkLoop(
   repeatable: number[],
   through: number,
@@ -81,7 +85,10 @@ function shrinkLoop(
   return { arrows, through };
 }
 
-/** These label bits mark the edges of arrows in a copy of the graph. No livelock depends on a resignation. */
+/**
+ * Label bits that mark the edges of arrows in a copy of the graph. `requiredArrow` reuses the bit for a
+ * CheckQuorum step-down, which no livelock depends on.
+ */
 const forbiddenArrow = 1 << 15;
 const requiredArrow = edgeLabelFlags.resignation;
 
@@ -139,8 +146,8 @@ export function confirmLoops(
   folded: FoldedGraph,
   loops: readonly Loop[],
 ): Trace[] | null {
-  // The first loop is often the verdict's own counterexample, which is judged next. The judge caches only
-  // its latest replay, so we go backwards.
+  // The judge caches only its latest replay. The first loop is often the verdict's own counterexample,
+  // which is judged right after this, so we take that loop last.
   const traces: Trace[] = [];
   for (const loop of loops.toReversed()) {
     const trace = recordLoop(search, folded, loop);
@@ -152,8 +159,8 @@ export function confirmLoops(
 }
 
 function recordLoop(search: SearchSnapshot, folded: FoldedGraph, loop: Loop): Trace | null {
-  // We want a fair cycle through the required arrow. That is the counterexample to "eventually,
-  // no edge has this label any more", if no state is bad in itself.
+  // We want a fair cycle through the required arrow. With every state marked as good, such a cycle is
+  // exactly a counterexample to "eventually, no edge with this label is taken any more".
   const graph = markArrows(folded, loop.arrows, loop.through);
   const allStates = new Uint8Array(graph.states).fill(1);
   const options = { time: edgeLabelFlags.time, faults: outsideOfCycle, changes: requiredArrow };

@@ -1,13 +1,13 @@
 /**
- * Confirms that no draw of timeouts ends the livelock of a trace.
+ * Confirms that the livelock of a trace is _forced_: no choice of random timeouts ends it.
  *
- * Suppose that two candidates split the vote in the trace's cycle, and both draw 7 ticks again. Had one of
- * them drawn 8, it might have won, or the network might have split the vote in another way. The judge sees
- * only the one cycle. So we search all that can follow the trace without a fault, and require an end component
- * that violates the claimed property (see fairness.ts).
+ * Suppose that two candidates split the vote in the trace's cycle, and both choose 7 ticks again. Had
+ * one of them chosen 8, it might have won, or the network might have split the vote in another way. The
+ * judge sees only the one cycle. So we search everything that can follow the trace without a fault, and
+ * require an end component that violates the claimed property (see fairness.ts).
  *
- * A check does this just as a replay does. The method that found the trace may have searched a restricted
- * model, in which some draws never occur.
+ * Both `check` and `replay` run this search. Even a check cannot rely on the method that found the
+ * trace, which may have searched a restricted model in which some timeouts never occur.
  */
 
 import {
@@ -42,7 +42,10 @@ import { flagStatesWhere, toGoalKey } from "./state-flags.ts";
 export const forcedLivelockNote =
   "the trace shows one choice of timeouts, but the network can keep the livelock going whatever the members draw";
 
-/** Returns the confirmation if chance plays no part in it or cannot end the violation, and otherwise an objection. */
+/**
+ * Returns `confirmation` unchanged if the cycle does not depend on random timeouts, or if none can end
+ * the violation. Otherwise returns a ruling that rejects the claim or leaves it undecided.
+ */
 export function confirmForcedLivelock(
   execution: ModelExecution,
   confirmation: Confirmation,
@@ -53,14 +56,14 @@ export function confirmForcedLivelock(
   if (property?.kind !== "progress" && property?.kind !== "eventually")
     return doubt("the property is needed to tell whether random timeouts end the cycle");
 
-  const answer = searchForcedViolation(execution, property);
-  if (answer === "shown") return confirmation;
+  const outcome = searchForcedViolation(execution, property);
+  if (outcome === "shown") return confirmation;
   if (randomCollisions === "possible")
     return doubt(
       "random timeouts may end the cycle, if the module's own messages in it are a poll",
     );
   // This search follows the entries in the leader's log, but not the write of a waiting client.
-  if (answer === "undecided" || submitsWrite(property))
+  if (outcome === "undecided" || submitsWrite(property))
     return doubt(
       "a search could not tell whether random timeouts end the cycle's concurrent elections",
     );
@@ -80,11 +83,11 @@ function searchForcedViolation(
     return hasForcedViolation(explored, execution, property) ? "shown" : "undecided";
   }
   const { setup, path } = execution;
-  const answer = searchFrom(setup, [path.state], faultOrRepairLabels, decide, { abstraction });
+  const outcome = searchFrom(setup, [path.state], faultOrRepairLabels, decide, { abstraction });
 
   // A step into a large gap may be spurious. Any other bound only hides steps.
   if (boundsHit.has("largeGap")) return "undecided";
-  return answer === "refuted" && boundsHit.size > 0 ? "undecided" : answer;
+  return outcome === "refuted" && boundsHit.size > 0 ? "undecided" : outcome;
 }
 
 function hasForcedViolation(
@@ -101,7 +104,7 @@ function hasForcedViolation(
   if (property.expectation === "boundedCount")
     return findForcedCycles(graph, undefined, property.label) !== null;
 
-  // The properties without a goal of their own concern a stable leader.
+  // A property without a goal of its own is about a stable leader.
   const goal = isGoalProperty(property) ? property.goal : hasLeaderWithQuorum;
   const good = explored.flagStatesByKey(toGoalKey, (members) =>
     goal(members, getQuorum(execution)),

@@ -1,9 +1,10 @@
 /**
  * Shows where a search has lost track of a distance between terms or log indexes.
  *
- * A search remembers of a long distance only that it is long (see gaps.ts). It cannot follow a number that
- * moves into one, as when a leader lowers `next` by one for a follower that is 1,000 entries behind. The
- * property then stays undecided, and the user needs to know which field that was, and how it came to move.
+ * To stay finite, a search treats all long distances between two numbers as one _large gap_ (see
+ * model/reductions/gaps.ts). It cannot follow a number that moves into such a gap, as when a leader
+ * lowers `next` by one for a follower that is 1,000 entries behind. The property then stays undecided,
+ * and the user needs to know which field that was, and how it came to move.
  */
 
 import type { SearchSnapshot } from "#checker/core/exhaustive/search-snapshot.ts";
@@ -42,7 +43,7 @@ export function locateLargeGap(finding: Finding, search: SearchSnapshot): Findin
   return { ...located, trace: recordSteps(header, cluster, path.steps) };
 }
 
-/** The steps of each state are computed anew, so only the first states of the search are examined. */
+/** Examining a state means computing its steps again, so we examine only this many. */
 const maxExaminedStates = 20_000;
 
 /** Returns the shortest execution whose last step enters a large gap. No earlier step can then be spurious. */
@@ -72,7 +73,10 @@ const findEntryIntoGap = memoizeByObject((search: SearchSnapshot) => {
   return null;
 });
 
-/** Names a term or an index that no part of the state had before a step, as in "node.progress[1].next". */
+/**
+ * Returns the path of a field, such as "node.progress[1].next", to which a step gives a new term or
+ * index.
+ */
 function findFieldWithNewNumber({ action, before, after, sent }: ClusterStep): string | null {
   const messages = Object.fromEntries(sent.map((message) => [message.type, message]));
   const result = { node: after.localStates[action.member - 1]!.node, ...messages };

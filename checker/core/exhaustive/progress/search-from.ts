@@ -1,4 +1,9 @@
-/** Searches what can follow some states of a trace, to test a statement that its steps alone cannot show. */
+/**
+ * Searches the continuations of a trace, for claims that its own steps cannot show.
+ *
+ * For example, a trace can show a cluster without a leader, but not that a stable leader is unreachable
+ * from there. For that, we explore everything that can follow its last state.
+ */
 
 import { overrideSearchConfig, type SearchConfigOverrides } from "#model/cluster/config.ts";
 import { edgeLabelFlags } from "#model/cluster/edge-labels.ts";
@@ -12,17 +17,18 @@ import { Exploration } from "#checker/core/explore/search.ts";
 import { TermNormalizationError } from "#checker/core/variant-steps/step-call.ts";
 import { findCollisionLabels } from "./fairness.ts";
 
+/** Whether the search has shown the claim, refuted it, or reached its state limit first. */
 export type SearchOutcome = "shown" | "refuted" | "undecided";
 
 /** A search from the states of a trace gives up at this size, after some seconds. */
 const maxStates = 1_000_000;
 
 /**
- * Searches from some states, by default with the reductions that a check of progress uses.
+ * Searches from the `initial` states, by default with the reductions for progress properties.
  *
- * @param excludedLabels - The labels of the steps to leave out.
- * @param decide - Is called each time that the graph has doubled, and at the end. If even the whole
- *   graph does not show the statement, that is refuted.
+ * @param excludedLabels - The labels of the steps to skip.
+ * @param decide - Called each time the graph has doubled, and at the end. If even the complete graph
+ *   does not show the claim, the claim is refuted.
  */
 export function searchFrom(
   setup: ModelSetup,
@@ -40,8 +46,8 @@ export function searchFrom(
   try {
     for (const isNewLevel of searchBreadthFirst(search)) {
       if (!isNewLevel || search.states < checkpoint) continue;
-      const answer = decide(summarizeSearch(search, "states"));
-      if (answer !== "undecided" || search.states >= maxStates) return answer;
+      const outcome = decide(summarizeSearch(search, "states"));
+      if (outcome !== "undecided" || search.states >= maxStates) return outcome;
       checkpoint = Math.min(2 * search.states, maxStates);
     }
   } catch (error) {

@@ -1,9 +1,10 @@
 /**
- * Lets the search for progress decide invariants too, where their own search would visit the same states.
+ * Lets the progress search also decide invariants, where their own search would visit the same states.
  *
- * Usually it would not, because the two allow different reductions. But a rolling restart has no symmetry and no
- * abstraction, and it has up to millions of states. Only "holds" is reported here. A violation or a doubt is
- * left to invariant-search.ts, which knows how to confirm it.
+ * Usually the two graphs differ, because invariants and progress allow different reductions. But a
+ * rolling restart allows neither symmetry reduction nor abstraction, and has up to millions of states,
+ * which we do not want to explore twice. Only "holds" is reported here. A violation, or an invariant
+ * that needs a search of histories, is left to invariant-search.ts, which can confirm it.
  */
 
 import type { ClusterSearchResult } from "#checker/core/exhaustive/incompleteness.ts";
@@ -21,7 +22,10 @@ import { isRollingRestart } from "#model/cluster/variants/upgrades.ts";
 export const hasSharedGraph = ({ scenario, searchConfig }: ModelSetup): boolean =>
   isRollingRestart(scenario) && searchConfig.network.delay === "sync";
 
-/** Selects the invariants that the search for progress tests. A count that stays 0 adds no state. */
+/**
+ * Selects the invariants that the progress search tests. A counter normally multiplies the states, so
+ * only "no step-downs" qualifies: while that holds, its counter stays 0.
+ */
 export function selectSharedInvariants(
   setup: ModelSetup,
   properties: readonly Property[],

@@ -22,8 +22,9 @@ export const flagRunningStates = (explored: ExploredGraph): Uint8Array =>
   explored.flagStates((_processIndex, { up }) => up);
 
 /**
- * Identifies what the goal of a built-in property can read of a member, which is no timer and no message.
- * Most states differ only in those, so `flagStatesByKey` evaluates a goal far less often with this key.
+ * Returns a key for everything that the goal of a built-in property can read of a member, which
+ * excludes timers and messages. Most states differ only in those, so `flagStatesByKey` evaluates a goal
+ * far less often with this key.
  */
 export const toGoalKey = ({ node, up, isolated, broken }: Member): string =>
   `${toUntimedNodeKey(node)} ${up} ${isolated} ${JSON.stringify(broken)}`;
@@ -32,7 +33,7 @@ const toUntimedNodeKey = memoizeByObject((node: NodeState) =>
   nodeStateKey(copyNode(node, { electionElapsed: 0, timeout: 0, timeoutOpen: false })),
 );
 
-/** Flags the states that satisfy any predicate. This decodes each state, and so is slow. */
+/** Flags the states that satisfy an arbitrary predicate. This decodes each state, and so is slow. */
 export function flagStatesWhere(
   { graph, states, stateAt }: ExploredGraph,
   predicate: (state: ClusterState) => boolean,

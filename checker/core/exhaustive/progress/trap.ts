@@ -4,12 +4,14 @@
  * A *trap* is a state from which no execution without faults reaches some goal, such as committing a
  * write (see properties/recovery.ts). For example, a leader that never ends a failed transfer refuses
  * every write from then on. A random execution can only suggest that the cluster is stuck. This search
- * tries every continuation, and any that reaches the goal is a *way out*.
+ * tries every continuation, and any that reaches the goal is a *recovery path* ("wayOut" in the
+ * result).
  *
  * The search takes every order of ticks and deliveries and every timeout on the synchronous network,
- * with the goal's request at any member and time. Whatever leaves a doubt counts as a way out: a dead
- * end that etcd has too, or a goal that is reached only briefly. The only reduction is term
- * normalization, which ignores the members that are down (see model/reductions/canonical.ts).
+ * with the goal's request at any member and time. To avoid false alarms, borderline cases count as
+ * recovery: a state in which etcd is stuck too, or a goal that is reached only briefly. The only
+ * reduction is term normalization, which ignores the members that are down (see
+ * model/reductions/canonical.ts).
  */
 
 import { omit } from "es-toolkit";
@@ -60,7 +62,7 @@ interface Retry {
  * Searches for an execution that reaches the goal if faults stop in the state of `members`.
  *
  * @param faulty - The model in which that state was reached.
- * @param numbering - The one to try first.
+ * @param numbering - The numbering to try first. The search falls back to a more exact one if needed.
  */
 export function searchWayOut(
   faulty: Pick<ModelSetup, "variant" | "scenario">,
@@ -120,11 +122,14 @@ function createSystem(
   };
 }
 
-/** The model takes a member that is down and has applied nothing for a new one, and would start it. */
+/**
+ * Keeps a crashed member down. The model would mistake one that has applied nothing for a new member,
+ * and start it.
+ */
 const keepDown = (member: Member): Member =>
   member.up ? member : { ...member, node: omit(member.node, ["applied"]) };
 
-/** No goal reads these fields. Without them, the explorer evaluates a goal once for many states. */
+/** No goal reads these fields. Without them, the search evaluates a goal once for many states. */
 const withoutTimersAndInbox = (member: Member): Member => ({
   ...member,
   node: { ...member.node, electionElapsed: 0, timeout: 0, timeoutOpen: false },
@@ -137,7 +142,10 @@ const maxCost = 20_000;
 /** The cost of a member's state, whose steps must be computed, relative to that of a cluster's. */
 const localStateCost = 15;
 
-/** The explorer looks only for violations of invariants, so a way out is stated as one. */
+/**
+ * Runs the search. It can only look for violations of invariants, so we give it the invariant "the goal
+ * is never reached". A violation of that is a recovery path.
+ */
 function explore(
   system: ReturnType<typeof createSystem>,
   goal: RecoveryGoal,
@@ -180,8 +188,9 @@ const defineStaysTrapped = (goal: RecoveryGoal, quorum: QuorumRule | undefined):
 });
 
 /**
- * If a leader keeps appending entries of its own, its followers may commit every one of them, and yet
- * never have committed its whole log. That would look like a trap for a goal that `chasesLog`.
+ * If a leader keeps appending entries that no client proposed, its followers may commit every one of
+ * them, and yet never have committed its whole log. That would look like a trap for a goal that
+ * `chasesLog`.
  */
 const leaderIsIdle: TrapInvariant = {
   ...eventuallyRecovers,
@@ -196,7 +205,7 @@ const leaderIsIdle: TrapInvariant = {
 };
 
 /**
- * Returns the claim of a trace and its wording, or null unless the search has shown a trap.
+ * Returns the claim and the message of a trace, or null unless the search has shown a trap.
  *
  * @param index - The index of the step "stopFaults".
  */

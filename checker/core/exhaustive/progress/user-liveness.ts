@@ -1,9 +1,12 @@
 /**
  * Decides a user's `eventually` property by analyzing the state graph of a scenario.
  *
- * The property may read any part of a state, so only a search without reductions can show that it
- * holds. That search cannot find a livelock, whose terms grow forever. A search with term
- * normalization therefore runs first, and its lasso counts if the concrete states confirm it.
+ * Take "eventually, every member knows the leader". It is violated by a fair cycle on which that is
+ * never true.
+ *
+ * Such a property may read any part of a state, so only a search without reductions can show that it
+ * holds. That search cannot find a livelock, whose terms grow forever. A search with term normalization
+ * therefore runs first, and its lasso counts if the concrete states confirm it.
  */
 
 import { basename } from "node:path";
@@ -77,13 +80,13 @@ async function searchOnce(
 
 function decideProperty(search: SearchSnapshot, property: UserLivenessProperty): Finding {
   const outcome = analyzeGoal(search, property.createGoal(search.cluster));
-  const doubts = outcome.limitations.length > 0 ? outcome.limitations : explainStoppedTime(search);
-  const unrefuted = weaken({ property, verdict: "holds" }, doubts);
+  const reasons = outcome.limitations.length > 0 ? outcome.limitations : explainStoppedTime(search);
+  const unrefuted = weaken({ property, verdict: "holds" }, reasons);
   if (outcome.kind !== "violated") return unrefuted;
 
   const subject = { property: property.name, propertyFile: basename(property.origin) };
   const trace = recordProgressTrace(search, subject, userLivenessViolationText, outcome.execution);
-  // Only a large gap makes a path spurious, and that is already among the doubts.
+  // Only a large gap can make a path spurious, and `unrefuted` already has that among its reasons.
   if (trace === null) return unrefuted;
 
   const repetition = evaluateOnConcreteStates(property, trace, search.cluster);
@@ -92,7 +95,10 @@ function decideProperty(search: SearchSnapshot, property: UserLivenessProperty):
   return { ...claimViolation(property, trace), notes };
 }
 
-/** The search saw renumbered terms, so the condition may be true of the real ones after all. */
+/**
+ * Repeats a lasso's cycle with real terms. The search saw renumbered ones, so the condition may come
+ * true after all.
+ */
 function evaluateOnConcreteStates(
   property: UserLivenessProperty,
   trace: Trace,

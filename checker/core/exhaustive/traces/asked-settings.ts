@@ -1,7 +1,9 @@
 /**
- * A search may run with other settings than its problem has: a network without delays, a bound on campaigns,
- * or one more write. Its trace keeps the settings of the problem too, so that the same problem can be put to
- * another variant.
+ * Records in a trace the settings that the user asked for, where the search used other ones.
+ *
+ * A search may remove the network's delays, add a bound on campaigns, or allow one more write. Its
+ * trace needs those settings in order to replay. But to check another variant on the same problem, we
+ * need the original ones, so the trace stores them too, in its field `asked`.
  */
 
 import type { ModelSetup } from "#model/cluster/setup.ts";
@@ -21,7 +23,7 @@ const listSettings = ({ scenario, searchConfig: { network, bounds } }: ModelSetu
 export function noteAskedSettings(finding: Finding, setup: ModelSetup): Finding {
   const asked = listSettings(setup);
   function note(trace: Trace): Trace {
-    // A walk claims nothing, so there is no question that could be put to another variant.
+    // A walk claims no violation, so there is nothing to check in another variant.
     if (trace.claim.kind === "walk") return trace;
     if (isJsonEqual(asked, listSettings(readSetup(trace)))) return trace;
     const { members, initial, steps, ...header } = trace;
@@ -31,14 +33,15 @@ export function noteAskedSettings(finding: Finding, setup: ModelSetup): Finding 
   return { ...finding, ...(trace && { trace: note(trace) }), alsoViolates: alsoViolates.map(note) };
 }
 
-/** Returns the model about which the search of a trace was asked, with the default reductions. */
+/** Returns the model that the user asked about when a trace was found, with the default reductions. */
 export function readAskedSetup(trace: Trace): ModelSetup {
   const recorded = readSetup(trace);
   const { network, bounds, proposals } = trace.asked ?? listSettings(recorded);
   return {
     variant: recorded.variant,
     scenario: { ...recorded.scenario, budgets: { ...recorded.scenario.budgets, proposals } },
-    // A match of logs bounds the campaigns only in order to count them.
+    // A trace that matches real logs bounds the campaigns only in order to count them, so drop that
+    // bound.
     searchConfig: {
       ...defaultSearchConfig,
       network,

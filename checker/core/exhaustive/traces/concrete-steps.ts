@@ -1,4 +1,8 @@
-/** Relates a trace to its model. It uses nothing of Node.js, so a page can run it. */
+/**
+ * Reads from a trace the model in which it was recorded: its variant, scenario and search settings.
+ *
+ * The playground runs this file in a browser, so it must not import anything from Node.js.
+ */
 
 import { resolveModule } from "#checker/core/variant-steps/loaded-module.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";

@@ -1,4 +1,10 @@
-/** Records concrete steps as a trace, and marks those in which a module differs from its base. */
+/**
+ * Records concrete steps as a trace.
+ *
+ * For a user's module, the trace also marks each step in which the module behaves differently from its
+ * base variant, such as a vote that etcd would have refused. The cause of a violation is usually among
+ * those.
+ */
 
 import { basename } from "node:path";
 
@@ -14,7 +20,7 @@ import type { Trace } from "#traces/format/documents.ts";
 import { recordTrace } from "#traces/format/record.ts";
 import { createUnreducedStateMachine } from "./concretize.ts";
 
-/** @param steps - They must begin in the initial state of `cluster`. */
+/** Records `steps`, which must begin in the initial state of `cluster`. */
 export function recordSteps(
   header: ModelSetup & Pick<Trace, "claim" | "reason">,
   cluster: ClusterTransitionSystem,
@@ -33,7 +39,8 @@ export function recordViolation(
   const claim = isUserProperty(invariant)
     ? { ...violation.claim, propertyFile: basename(invariant.origin) }
     : violation.claim;
-  // The path may go on, because the history can show a violation before a state does.
+  // Cut the path at the violation. An invariant on histories can fail before the state at which the
+  // search noticed it.
   const steps = path.steps.slice(0, claim.step);
   return recordSteps({ ...setup, claim, reason }, cluster, steps);
 }

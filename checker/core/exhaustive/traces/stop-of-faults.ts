@@ -19,7 +19,7 @@ import { createUnreducedStateMachine } from "./concretize.ts";
  * Extends a model with the step "stopFaults", and with the synchronous model after that step.
  *
  * @param timeouts - The members' election timeouts at that step. A trap can depend on them, because a
- *   pre-candidate does not draw a new one.
+ *   pre-candidate does not choose a new one.
  */
 export function withStopOfFaults(
   machine: RecordableClusterModel,
@@ -28,13 +28,15 @@ export function withStopOfFaults(
   timeouts: readonly number[],
 ): RecordableClusterModel {
   const setup = withoutFaults(faulty, goal.budgets ?? {});
-  // These steps are concrete, so a module that depends on the size of an index need not pass the audit.
+  // These steps are concrete, so turn off term normalization. Its audit would reject a module that
+  // depends on the size of an index.
   const searchConfig = overrideSearchConfig(setup.searchConfig, { termNormalization: false });
   const synchronous = createUnreducedStateMachine(
     createUnreducedCluster({ ...setup, searchConfig }),
   );
 
-  // A state does not say to which part it belongs, so we remember those of the second.
+  // A state does not say whether faults have stopped, so we remember the states that come after that
+  // step.
   const statesAfterStop = new WeakSet<ClusterState>();
 
   const successors: StepLister = (state, member) => {
@@ -57,7 +59,7 @@ function createStopStep(
   timeouts: readonly number[],
 ): ClusterStep {
   const members = before.localStates.map((member, i) => {
-    // The timeouts may come from an edited trace, in which one is missing or no integer.
+    // The timeouts may come from an edited trace, in which one is missing or is not an integer.
     const timeout = Math.trunc(timeouts[i]!) || 0;
     return drawOpenTimeout(member, timeout, setup.scenario.electionTick);
   });

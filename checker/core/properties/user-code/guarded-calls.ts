@@ -1,11 +1,11 @@
 /**
  * Calls the functions of a user's property, and turns their mistakes into clear errors.
  *
- * Such a function may throw, read a field that does not exist, or return `false` where null is expected.
- * It may also be impure, for example by counting elections in a top-level variable. That would give
- * wrong verdicts in silence, because a search shows it the states of many executions in no fixed order,
- * and caches its answers. So some calls are also *audited*: they are repeated without clocks and random
- * numbers, and must give the same answer and leave the file's variables unchanged.
+ * Such a function may throw, read a field that does not exist, or return `false` where null is
+ * expected. It may also be impure, for example by counting elections in a top-level variable. That
+ * would silently give wrong verdicts, because a search shows it the states of many executions in no
+ * fixed order, and caches its results. So some calls are also *audited*: they are repeated without
+ * clocks and random numbers, and must give the same result and leave the file's variables unchanged.
  */
 
 import { toPlainLine } from "#traces/util/escape.ts";
@@ -20,7 +20,7 @@ import { callUserCode } from "./user-calls.ts";
 
 /** The code that defines a property. */
 export interface PropertySource extends InspectableModule {
-  /** What every call of that code is wrapped in. */
+  /** A wrapper through which every call of that code is made. */
   readonly runCall?: (call: () => unknown) => unknown;
 }
 

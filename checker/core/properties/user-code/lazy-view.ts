@@ -2,10 +2,10 @@
  * Shows a member to a user's property without converting all of its state.
  *
  * A random search sees most states once, and a whole view (views.ts) costs far more than a step. But a
- * property typically reads two or three fields, such as `role` and `term`. A lazy view answers those
+ * property typically reads two or three fields, such as `role` and `term`. A lazy view reads those
  * straight from the node, and builds the whole view only for a field that needs it.
  *
- * Both must give the same answer for every field, which lazy-view.test.ts checks.
+ * Both must give the same value for every field, which lazy-view.test.ts checks.
  */
 
 import { lastEntryIndexOfLog } from "#checker/core/properties/log-comparison.ts";
@@ -68,7 +68,8 @@ export function viewLazily(
     set: () => false,
     has: (_target, field) => field in getWhole(),
     ownKeys: () => Reflect.ownKeys(getWhole()),
-    // A proxy may not report a field as frozen that its own target lacks, so this cannot just forward.
+    // A proxy must not report a field as non-configurable if its own target lacks it, so we cannot
+    // forward the descriptor of the frozen view.
     getOwnPropertyDescriptor: (_target, field) =>
       Object.hasOwn(getWhole(), field) ? { enumerable: true, configurable: true } : undefined,
   });

@@ -1,7 +1,11 @@
 /**
  * Detects when a user's module uses clocks, randomness, files, the environment or mutable top-level
- * variables. Comparing the results of repeated calls is not enough, because such a dependency may
- * affect the result only rarely. This guards against mistakes, and is not a sandbox.
+ * variables.
+ *
+ * A search caches each step, and a replay must give the same result again. A module that calls
+ * `Math.random()`, for example, would break both. Comparing the results of repeated calls is not
+ * enough, because such a dependency may affect the result only rarely. This guards against mistakes,
+ * and is not a sandbox.
  */
 
 import nodeCrypto from "node:crypto";
@@ -71,14 +75,18 @@ export function runWithoutClocksOrRandomness<T>(run: () => T): T {
 
 /** Node's modules that only compute. The functions for randomness are replaced above. */
 const pureModule = /^(assert|assert\/strict|buffer|crypto|events|path|url|util)$/;
-/** Output cannot change what a module does, and the clocks have an error of their own. */
+/**
+ * What a module may still use: output cannot change its behavior, and the clocks already throw a
+ * clearer error.
+ */
 const harmlessMember =
   /^(fs\.(write|append)\w*|process\.(stdout|stderr|exit|hrtime|uptime)|.*\.__esModule)$/;
 const guardedViews = new WeakSet<object>();
 
 /**
- * Returns a view of an import that was not bundled, through which a variant can read nothing. Threads,
- * traces and caches identify a variant by the hash of its sources, so those must determine it.
+ * Wraps an import that was not bundled, such as `fs`, so that a variant cannot read anything through
+ * it. Threads, traces and caches identify a variant by the hash of its sources, so its behavior must
+ * depend only on those.
  *
  * @param refuse - Receives the name of what the variant tried to use, such as "fs.readFileSync".
  */

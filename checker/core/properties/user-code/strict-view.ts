@@ -20,7 +20,10 @@ import { findNearestName } from "#traces/util/suggest.ts";
 
 export class UnknownFieldError extends Error {}
 
-/** Takes the place of a field's value. A strict view calls it with the name of the field when that is read. */
+/**
+ * A placeholder for a field's value. When the field is read, a strict view calls it with the field's
+ * name.
+ */
 export type HiddenValue = (field: string) => never;
 
 /** Stands for the value of a timer that the search does not track. */
@@ -30,7 +33,10 @@ export const untrackedTimer: HiddenValue = (field) => {
   );
 };
 
-/** Returns what stands for a value that a search leaves out, so that it learns whether a property needs it. */
+/**
+ * Returns a placeholder for a value that a search omits. `onRead` tells the search that a property
+ * needs it.
+ */
 export const hideValue =
   (onRead: () => void): HiddenValue =>
   (field) => {
@@ -90,12 +96,14 @@ export const rejectUnknownFields = <T extends object>(object: T, holder: string)
   new Proxy(object, {
     get(target, field) {
       const value: unknown = target[field as keyof T];
-      // Any other function is a method of an array or an object.
+      // A function stored in a field is a HiddenValue. An inherited one is a method of an array or an
+      // object.
       if (typeof value === "function" && Object.hasOwn(target, field))
         return (value as HiddenValue)(String(field));
       if (value !== undefined || typeof field === "symbol" || field === "toJSON") return value;
       if (Array.isArray(target)) {
-        // `members[7]`, and `members[i]` with an undefined `i`, are failed lookups and no misspellings.
+        // `members[7]`, and `members[i]` with an undefined `i`, are failed lookups rather than
+        // misspelled fields.
         const isLookup = !/^[a-z]/.test(field) || field === "undefined";
         if (isLookup) return value;
         throw new UnknownFieldError(`"${field}" of ${holder}, which is an array`);

@@ -1,13 +1,19 @@
 /**
- * Shows the thread that started this one when a user's code is running. Only another thread can end a
- * call that never returns (see worker-entry.ts).
+ * Lets a parent thread see when a worker is inside a user's code.
+ *
+ * A user's module may loop forever, as in `while (true)`. The worker cannot notice that itself, and
+ * only another thread can terminate it (see worker-entry.ts). So the worker counts its calls in shared
+ * memory. If the parent keeps seeing the same call, it knows that the code hangs, and in which file.
  */
 
 import { getEnvironmentData, setEnvironmentData } from "node:worker_threads";
 
 const dataKey = "quorate user calls";
 
-/** `count` grows when a call begins and when it ends, so it is odd during one. `file` is in UTF-8. */
+/**
+ * `count` is incremented when a call begins and when it ends, so it is odd during one. `file` is in
+ * UTF-8.
+ */
 const createRecord = () => ({
   count: new Int32Array(new SharedArrayBuffer(4)),
   file: new Uint8Array(new SharedArrayBuffer(1024)),
@@ -29,7 +35,7 @@ export function callUserCode<Value>(file: string, call: () => Value): Value {
   }
 }
 
-/** Returns the call that is under way in a record, by default in that of this thread. */
+/** Returns the call that is in progress according to a record (by default, this thread's), or null. */
 export function readUserCall({ count, file } = record): { id: number; file: string } | null {
   const id = Atomics.load(count, 0);
   return id & 1 ? { id, file: Buffer.from(file).toString().replaceAll("\0", "") } : null;

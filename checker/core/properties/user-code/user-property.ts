@@ -57,13 +57,16 @@ export interface UserProperty {
   readonly eventually?: (state: StateView) => boolean;
 }
 
-/** A user's property in the form that the explorer checks. */
+/** A user's property in the form that a search checks. */
 export interface AdaptedUserProperty extends ClusterInvariant {
   /** The file or API option that defines the property. */
   readonly origin: string;
-  /** Lists the integers in its code, and in the top-level variables of its file. */
+  /** Lists the integers in its code and its file's variables. number-trials.ts tries terms around those. */
   readonly listConstants: () => number[];
-  /** Tests one member's step, and the state that follows it. A random search has its own views for that. */
+  /**
+   * Tests one member's step, and the state that follows it. A random search calls this with its own
+   * views.
+   */
   readonly isViolatedBy: (before: MemberView, after: MemberView, state: StateView) => boolean;
 }
 
@@ -97,8 +100,8 @@ export function withObservationFor(
 }
 
 /**
- * Adapts a user's property for the explorer. The resulting functions throw a `UsageError` if the
- * user's function throws, returns an invalid value or is found to be impure.
+ * Adapts a user's property for a search. The resulting functions throw a `UsageError` if the user's
+ * function throws, returns an invalid value or is found to be impure.
  *
  * @param origin - The file or API option that defines the property. Error messages begin with it.
  */
@@ -158,6 +161,7 @@ export function adaptUserInvariant(
   };
 }
 
+/** Finds the integers in some values, including the literals in the source code of functions. */
 function listIntegers(root: unknown): number[] {
   const numbers = listNestedObjectValues(root).flatMap((value) => {
     if (typeof value !== "function") return typeof value === "number" ? value : [];

@@ -2,13 +2,14 @@
  * Defines the read-only views of a state that a user's property receives.
  *
  * The model's own state is made for searching: it calls members 1, 2 and 3, and holds timeouts that are
- * not yet drawn. A view has the form of a state in a trace, so a property can ask whether
- * `member.lead === "mn-1"`. It comes in three forms, all of which are derived from {@link toMemberView}:
+ * not yet chosen. A view has the form of a state in a trace, so a property can ask whether `member.lead
+ * === "mn-1"`. It comes in three forms, all of which are derived from {@link toMemberView}:
  *
  * - A *plain* view is frozen data. Scripts get these.
- * - A *strict* view also throws if a property reads a field that does not exist (strict-view.ts). A check
- *   uses these, so that a misspelled field cannot make a property hold.
- * - A *lazy* view is a strict one that converts each field on demand (lazy-view.ts), for random searches.
+ * - A *strict* view also throws if a property reads a field that does not exist (strict-view.ts). A
+ *   check uses these, so that a misspelled field cannot make a property hold.
+ * - A *lazy* view is a strict one that converts each field on demand (lazy-view.ts), for random
+ *   searches.
  */
 
 import { omit, pick, zipObject } from "es-toolkit";
@@ -102,8 +103,9 @@ function toMemberView(member: Member, { members, rules }: ViewedCluster): Member
 }
 
 /**
- * Returns a module's `own` as a property must see it. The model omits it while it has its declared value, and
- * may keep the volatile fields of a member that is down, although the crash has reset them.
+ * Returns a module's custom state (`own`) as a property should see it. The model omits it while it has
+ * its declared value, and may keep the volatile fields of a member that is down, although the crash has
+ * reset them.
  */
 export function viewOwn(
   { own }: NodeState,
@@ -113,7 +115,8 @@ export function viewOwn(
   const { own: declared, durable = [] } = getVariantModuleTransitions(rules) ?? {};
   if (own === undefined) return declared;
   if (!up) return { ...declared, ...pick(own, durable) };
-  // A field that a step has dropped stays as undefined, so that strict-view.ts does not take it for a typo.
+  // Keep a field that a step has dropped as undefined, so that strict-view.ts does not report it as a
+  // typo.
   const dropped = Object.keys(declared ?? {}).filter((name) => !(name in own));
   return dropped.length === 0 ? own : { ...own, ...zipObject(dropped, []) };
 }
@@ -126,7 +129,7 @@ const toEnvironmentView = ({ remainingBudget }: ClusterEnvironment): Environment
 export const toStrictMemberView = (member: Member, cluster: ViewedCluster): MemberView =>
   toStrictView(toMemberView(member, cluster), "members");
 
-/** Hides all that a clock changes. */
+/** Replaces each field that a tick changes with the placeholder `hidden`. */
 export function hideTimers(view: MemberView, hidden: HiddenValue): MemberView {
   const timers = {
     electionElapsed: hidden,
@@ -139,7 +142,7 @@ export function hideTimers(view: MemberView, hidden: HiddenValue): MemberView {
 export const toStrictEnvironmentView = (shared: ClusterEnvironment): EnvironmentView =>
   toStrictView(toEnvironmentView(shared), "environment");
 
-/** Puts strict or lazy views together to that of a whole state. */
+/** Combines the strict or lazy views of the members into the view of a whole state. */
 export const combineViews = (
   members: readonly MemberView[],
   environment: EnvironmentView,
@@ -152,12 +155,12 @@ export const combineViews = (
 // Views in a search
 
 /**
- * The explorer shows an invariant only an *observation* of each member, and evaluates it once for all
+ * A search shows an invariant only an *observation* of each member, and evaluates it once for all
  * states with equal observations. Built-in invariants observe a few fields. A user's may read any, so
  * its observations also carry the whole view.
  */
 interface WithView<View> {
-  /** The explorer compares observations as JSON. That reads every field, so it gets the plain view. */
+  /** A search compares observations as JSON. That reads every field, so it needs the plain view. */
   readonly plainView?: View;
   readonly getStrictView?: () => View;
 }
@@ -176,7 +179,8 @@ export const withFullStateObservation = (
     const view = toMemberView(member, cluster);
     return {
       ...cluster.observe(processIndex, member),
-      // The placeholders of model/cluster/timers/free-timers.ts would decide a property by accident.
+      // With free timers (model/cluster/timers/free-timers.ts), the timers hold dummy values. A
+      // property that read them would get a meaningless verdict, so reading them is an error.
       ...carryView(cluster.hasFreeTimers ? hideTimers(view, untrackedTimer) : view, "members"),
     };
   },

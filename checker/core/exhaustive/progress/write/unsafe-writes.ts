@@ -3,8 +3,9 @@
  * module's leader may commit an index beyond the entry that it has just appended.
  *
  * The graph of the write uses the reductions for progress, which are not sound for invariants. It can
- * show a violation that no real execution has. Such a false alarm must not simply be dropped, because a
- * search keeps only the first violation of each invariant, and a real one may lie behind it.
+ * show a violation that no real execution has. We cannot simply drop such a false alarm, because a
+ * search keeps only the first violation of each invariant, which may hide a real one. So we check that
+ * invariant again with sound reductions.
  */
 
 import { invariantSearch } from "#checker/core/exhaustive/invariants/invariant-search.ts";
@@ -27,7 +28,7 @@ import type { Trace } from "#traces/format/documents.ts";
 import { repeatConcretely, type WriteGraph } from "./write-graph.ts";
 
 /**
- * Examines each invariant that the graph violates, the most harmful first.
+ * Examines each invariant that the graph violates, the most severe first.
  *
  * @returns The violations that have a trace, and a suspicion for each that could be neither recorded
  *   nor dismissed. Either prevents a PASS.
@@ -57,7 +58,8 @@ async function recordUnsafeWrite(writes: WriteGraph, index: number): Promise<Tra
   const violation = concrete?.explored.violations[index];
   if (!concrete || !violation) return null;
 
-  // A member that panics may no longer be renumbered, and then keeps the numbers of its last step.
+  // The terms of a member that has panicked may no longer be renumbered, so they depend on the path to
+  // a state.
   const dependsOnPath = true;
   const rest = concretizePath(
     concrete.cluster,
@@ -67,7 +69,8 @@ async function recordUnsafeWrite(writes: WriteGraph, index: number): Promise<Tra
   );
   if (rest === null) return null;
 
-  // Take the whole execution again in the model of a trace, which has no abstraction and follows no write.
+  // Replay the whole execution in the model that `replay` will use: without abstraction, and not
+  // tracking the write.
   const setup = { ...writes.setup, searchConfig: withoutAbstraction(writes.setup.searchConfig) };
   const cluster = createReducedCluster(setup, stepNode);
   const path = repeatSteps(cluster, [...concrete.prefix, ...rest.steps])!;
@@ -76,7 +79,7 @@ async function recordUnsafeWrite(writes: WriteGraph, index: number): Promise<Tra
   return found === undefined ? null : recordViolation({ setup, cluster, path }, found);
 }
 
-/** The search below only settles a doubt, so it gets a few seconds. */
+/** The state limit of the search below. It only rules out a false alarm, so it gets a few seconds. */
 const maxExactStates = 150_000;
 
 /** Decides an invariant for a write at any time, with the reductions that are sound for it. */

@@ -1,9 +1,11 @@
 /**
- * Builds the model in which the write of `EventuallyCommitted` is followed, and its initial states.
+ * Builds the model that tracks one client write for `EventuallyCommitted`, and its initial states. For
+ * example, a follower gets the write and forwards it, the leader appends it, and every member commits
+ * it.
  *
- * It is the scenario's cluster with three changes. The shared state records what has become of the write.
- * No fault and no other request can occur. And an execution ends as soon as nothing is required for the client
- * more, so that the graph does not go on to repeat all of the cluster's heartbeats.
+ * It is the scenario's cluster with three changes. The shared state records what has become of the
+ * write. No fault and no other request can occur. And an execution ends as soon as nothing more is
+ * required for the client, so that the graph does not go on to repeat all of the cluster's heartbeats.
  *
  * With the built-in rules, one order of deliveries is enough, for the reasons given in
  * model/reductions/stable-leader.ts: the leader appends the one entry whenever it arrives, and then
@@ -31,7 +33,7 @@ import type { Message } from "#model/raft/message.ts";
 import type { VersionRules } from "#model/raft/rules.ts";
 import { withWriteRenumbered } from "#model/reductions/canonical.ts";
 
-/** How long a write is followed. Raft may lose a write together with its leader. */
+/** How long a write is tracked. Raft may legally lose a write when its leader is replaced. */
 export type WriteExtent = "whileLeaderLasts" | "acrossLeaders";
 
 /** Returns the history of the write, which every state of this model has. */
@@ -65,8 +67,9 @@ export function withClientWrite(
 
     guard(shared, effect) {
       const write = getWrite({ shared });
-      // A refusal must name a bound. The first two are part of the question, like the budget for writes,
-      // so they are counted with that. The third hides real steps, and makes the search incomplete.
+      // A refused step must name the bound that refused it. The first two cases are outside what the
+      // property asks, so they count as the budget for writes. The third hides real steps, so it names
+      // a bound that makes the search incomplete.
       if (followsEnd(write, effect, extent)) return { shared: null, refusedBy: "proposals" };
       if (submitsToOutsider(write, effect)) return { shared: null, refusedBy: "proposals" };
       if (appendsUnasked(write, effect)) return { shared: null, refusedBy: "ownEntries" };
@@ -75,7 +78,7 @@ export function withClientWrite(
   };
 }
 
-/** Tests whether an effect comes after the point up to which the write is followed. */
+/** Tests whether an effect comes after we have stopped tracking the write. */
 function followsEnd(write: WriteHistory, effect: SharedEffect, extent: WriteExtent): boolean {
   // The last step must still be able to send its messages, and each of those has an effect of its own.
   if (effect.inFlight > 0) return false;
@@ -83,7 +86,10 @@ function followsEnd(write: WriteHistory, effect: SharedEffect, extent: WriteExte
   return !write.endsJoint && write.connected.every((id) => write.committedBy.includes(id));
 }
 
-/** Nothing is required of a member that is cut off from the leader. */
+/**
+ * Tests whether the write goes to a member that is partitioned from the leader, which need not commit
+ * it.
+ */
 const submitsToOutsider = ({ connected }: WriteHistory, effect: SharedEffect): boolean =>
   effect.spends === "proposals" && connected.every((id) => id !== effect.processIndex + 1);
 
@@ -150,7 +156,7 @@ function prepareWrites(
   }));
 }
 
-/** The stable-leader reduction has marked these members for a cluster that gets no further write. */
+/** Removes the mark of the stable-leader reduction, which assumed that no further write would come. */
 const withoutStableMark = memoizeByObject((member: Member): Member =>
   omit(member, ["isInStableCluster"]),
 );

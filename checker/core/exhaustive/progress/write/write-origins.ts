@@ -1,17 +1,19 @@
 /**
- * Selects the states of a scenario's graph in which a client submits the write of `EventuallyCommitted`.
+ * Selects the states of a scenario's graph in which a client submits the write of
+ * `EventuallyCommitted`.
  *
- * Take a cluster whose leader has crashed. A write during the election may be lost, so nothing is required
- * there. Then a new leader catches its followers up, and finally it only sends heartbeats. In these last
- * two stages, something is required for a write:
+ * Take a cluster whose leader has crashed. A write during the election may be lost, so nothing is
+ * required there. Then a new leader catches its followers up, and finally it only sends heartbeats. In
+ * these last two stages, something is required for a write:
  *
- * - A state is *settled* if it lies on a cycle on which time passes under one leader, and nothing happens
- *   that need not. Every fair execution that has a stable leader ends among such states. From one of
- *   them on, any connected member may get the write at any time, and it must be committed.
+ * - A state is *settled* if it lies on a cycle on which time passes under one leader, with no fault,
+ *   repair or request. Every fair execution that has a stable leader ends among such states. From one
+ *   of them on, any connected member may get the write at any time, and it must be committed.
  * - A state is *early* if it is not settled, but its leader has a quorum and can last until the cluster
- *   settles. There, only a write that the leader appends must commit, so it goes straight to the leader.
+ *   settles. There, only a write that the leader appends must commit, so it goes straight to the
+ *   leader.
  *
- * A settled state is also *stable* if only a fault or a request could depose its leader.
+ * A settled state is also *stable* if only a fault or a request could force its leader to step down.
  */
 
 import type { ClusterSearchResult } from "#checker/core/exhaustive/incompleteness.ts";
@@ -32,13 +34,13 @@ import {
 } from "#model/cluster/edge-labels.ts";
 import { findDeclaredQuorum } from "#model/cluster/variants/variant-modules.ts";
 
-/** The labels of the steps that need not happen. Even a link that may flap forever may stay as it is. */
+/** The labels of the steps that a fair execution need not take. Even a flapping link may stay as it is. */
 export const optionalLabels = faultOrRepairLabels | edgeLabelFlags.request | edgeLabelFlags.flap;
 
 /** The labels of the steps that a cycle of settled states does not have. */
 const unsettlingLabels = optionalLabels | leaderChangeLabels;
 
-/** The numbers of states in the graph, in ascending order. */
+/** The origins of each kind, as state numbers in ascending order. */
 interface WriteOrigins {
   readonly early: readonly number[];
   /** One state of each cycle is enough, because the search of the write reaches the others from it. */
@@ -76,7 +78,7 @@ export function flagSettledStates(explored: ClusterSearchResult): Uint8Array {
   );
 }
 
-/** Flags the settled states whose leader only a step with one of the labels in `faults` can depose. */
+/** Flags the settled states that keep their leader unless a step has one of the labels in `faults`. */
 export function flagStableSettledStates(
   explored: ClusterSearchResult,
   hasLeader = flagStatesWithAnyLeader(explored),
@@ -84,8 +86,8 @@ export function flagStableSettledStates(
 ): Uint8Array {
   const graph = explored.graph!;
 
-  // In a partial graph, the leader may be lost beyond the frontier. So a state that borders on it counts
-  // as one without a leader.
+  // In a partial graph, the leader may be lost in an unexplored state. So a state with an edge to one
+  // counts as having no leader.
   const bordersOnFrontier = flagStatesWithEdge(
     graph,
     faults,

@@ -51,10 +51,12 @@ import {
 import { listWriteOrigins } from "./write-origins.ts";
 
 /**
+ * Submits the write, and returns the final finding about EventuallyCommitted.
+ *
  * @param provisional - What the base graph shows about the entries that it already contains.
- * @param onlyWhenSettled - Whether to leave out the early states. The finding is then never "holds".
- * @returns That finding, combined with what happens to the write. It is followed by a finding for each
- *   invariant that is violated on the way.
+ * @param onlyWhenSettled - Whether to skip the early states. The finding is then never "holds".
+ * @returns The provisional finding, combined with what happens to the write. It is followed by a
+ *   finding for each invariant that is violated on the way.
  */
 export async function searchClientWrite(
   request: WriteRequest,
@@ -79,7 +81,8 @@ export async function searchClientWrite(
   if (isViolated(committed) || stable.length === 0 || !needsSecondSearch(first))
     return { findings: [committed, ...unsafe], searches: [first.statistics] };
 
-  // A leader that only a fault could depose must commit even if the write itself deposes it.
+  // If only a fault could remove the leader, the write must commit even if it causes a leader change
+  // itself.
   const second = await exploreWrites(request, { settled: stable, early: [] }, "acrossLeaders");
   const final = await concludeWrites(second, committed);
   return {
@@ -88,7 +91,10 @@ export async function searchClientWrite(
   };
 }
 
-/** A partial graph may end before any leader has settled. "None found" must not seem to have tried a write. */
+/**
+ * Returns the finding if no state is settled, so that no write was submitted. If the search merely
+ * stopped too early, the reason says so: the user must not think that a write was tested.
+ */
 function concludeWithoutWrite(provisional: Finding): Finding {
   if (provisional.verdict !== "undecided") return markVacuous(provisional, "noStableLeader");
   const [first, ...others] = provisional.reasons;
@@ -97,9 +103,12 @@ function concludeWithoutWrite(provisional: Finding): Finding {
 }
 
 /**
- * EventuallyCommitted presupposes a leader that lasts. Usually EventuallyStableLeader shows that, but it
- * demands a majority, and a variant may commit with fewer members. In that case this tests whether every
- * fair execution ends with some lasting leader, so that the finding can do without the usual premise.
+ * Tests whether every fair execution ends with a lasting leader, in a variant whose leader can lack a
+ * majority.
+ *
+ * EventuallyCommitted requires a lasting leader. Its usual prerequisite, EventuallyStableLeader, shows
+ * that, but also demands a majority, and a variant may commit with fewer members. If this returns true,
+ * the finding does not need that prerequisite.
  */
 function keepsLeaderWithoutMajority(
   { setup, explored }: SearchSnapshot,
@@ -116,6 +125,10 @@ function keepsLeaderWithoutMajority(
   return kind === "noViolation" && limitations.length === 0;
 }
 
+/**
+ * Tests whether the write must be explored again from the stable origins, this time across leader
+ * changes.
+ */
 function needsSecondSearch({ explored, origins }: WriteGraph): boolean {
   // The early states may have used up the limit before the settled ones could show a violation.
   if (explored.stopReason === "states" && origins.early.length > 0) return true;
