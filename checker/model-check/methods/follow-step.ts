@@ -1,9 +1,10 @@
 /**
- * Finds the step of a trace for one step of a run (see record-run.ts).
+ * Finds the step of the model that corresponds to one step of a simulated run, so that the run can be
+ * recorded as a trace (see record-run.ts).
  *
- * The two must have the same action, send the same messages and lead to the same node. But a node of a
- * trace can stand for several concrete ones. For example, a follower in the run has drawn a timeout of
- * 13 ticks, whereas the trace knows only that its timeout is between 10 and 19.
+ * The two must have the same action, send the same messages and lead to the same node. But a node of
+ * the model can stand for several concrete ones. For example, a follower in the run has a timeout of 13
+ * ticks, whereas the model knows only that its timeout is between 10 and 19.
  */
 
 import { minBy, omit, sumBy } from "es-toolkit";
@@ -20,7 +21,7 @@ import type { RaftRules } from "#model/raft/rules.ts";
 import type { Writable } from "#model/raft/update.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
 
-/** An action of a run, with the call of the library whose result the trace must have. */
+/** An action of a run, with the call of the step function whose result the model must reproduce. */
 export type RunStep = Pick<MemberStep, "action"> & Partial<Pick<MemberStep, "call">>;
 
 /** Extends a path by a step, and returns whether the model has that step. */
@@ -33,7 +34,8 @@ export function followStep(path: Path, { action, call }: RunStep): boolean {
     .listEnabled(action.member)
     .filter((next) => isSameAction(next.action, action) && hasResult(next));
 
-  // Of two equal messages, the older one leaves the inbox, because it would be overdue first.
+  // If the inbox has two equal messages, deliver the older one, because it would exceed the maximum
+  // delay first.
   const step = minBy(candidates, ({ after }) =>
     sumBy(after.localStates[position]!.inbox, ({ age }) => age),
   );
@@ -41,7 +43,7 @@ export function followStep(path: Path, { action, call }: RunStep): boolean {
   return step !== undefined;
 }
 
-/** The fields that say what chance has decided about an action, in a trace or in a schedule. */
+/** The fields of an action that hold its random timeouts, in a trace or in a random execution. */
 const chanceFields = ["draw", "draws", "fires"];
 
 /** Tests whether two actions are equal, apart from their random timeouts. */
@@ -49,8 +51,8 @@ export const isSameAction = (a: object, b: object): boolean =>
   isJsonEqual(omit(a, chanceFields as never[]), omit(b, chanceFields as never[]));
 
 /**
- * Tests whether a member of the model stands for the concrete result of a call. The two must be equal, but for
- * three fields that the model simplifies in order to have fewer states.
+ * Tests whether a member of the model represents the concrete result of a call. The two must be equal,
+ * except for three fields that the model abstracts in order to have fewer states.
  */
 function standsFor(member: Member, { node: before, result, rules }: StepFunctionCall): boolean {
   if (member.panic !== null || result.panic !== null) return member.panic === result.panic;
@@ -59,13 +61,13 @@ function standsFor(member: Member, { node: before, result, rules }: StepFunction
   const { node } = member;
   const concrete = result.node;
 
-  // 1. The election timeout may still be open.
+  // 1. The model may not have chosen the election timeout yet.
   if (!allowsTimeout(node, concrete.timeout, rules)) return false;
   const comparable: Writable<NodeState> = omit(node, ["maxTimeout", "undrawn"]);
   comparable.timeout = concrete.timeout;
   comparable.timeoutOpen = false;
 
-  // 2. The model clears this index when it is no longer needed.
+  // 2. The model clears `pendingConfIndex` when it is no longer needed.
   comparable.pendingConfIndex = concrete.pendingConfIndex;
 
   // 3. The model stops the timer of a member that cannot campaign, at some point after the shortest timeout.

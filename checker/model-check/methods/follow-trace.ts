@@ -1,9 +1,11 @@
 /**
- * Takes the actions of a recorded trace on another variant, as far as that variant can.
+ * Replays the actions of a recorded trace on another variant, as far as that variant allows. This
+ * shows, for example, whether a fix prevents a counterexample.
  *
- * A change may add, drop or alter messages, so actions are matched loosely. For example, the trace delivers
- * a MsgApp with two entries from a to b. The variant has sent a heartbeat first, and then a MsgApp with one
- * entry. Both are delivered, and the second counts as the recorded step. An action with no match is skipped.
+ * The other variant may add, drop or alter messages, so actions are matched loosely. For example, the
+ * trace delivers a MsgApp with two entries from a to b. The variant has sent a heartbeat first, and
+ * then a MsgApp with one entry. We deliver both, and count the second as the recorded step. An action
+ * with no match is skipped.
  */
 
 import { sortBy, union } from "es-toolkit";
@@ -27,7 +29,7 @@ import {
 } from "#traces/format/record.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
 
-/** What a trace says about its steps. */
+/** What a trace claims, such as a violation at step 12, and the explanation of that claim. */
 export type ClaimWithReason = Pick<Trace, "claim" | "reason">;
 
 type Members = Trace["members"];
@@ -47,14 +49,19 @@ export interface FollowedTrace {
 /** Messages can circulate without end, so only this many steps are added to unblock one action. */
 const maxAddedSteps = 50;
 
-/** @param property - The property that will be tested on the path. A user's may need a fuller model. */
+/**
+ * Takes the actions of `original` on another variant.
+ *
+ * @param property - The property that will be tested on the path. A user's property may read fields
+ *   that the model otherwise omits.
+ */
 export function followTrace(
   original: Trace,
   { name, rules }: RaftVariant,
   property: Property | null = null,
 ): FollowedTrace {
   const { steps, bounds, reductions } = original;
-  // Neither a reduction nor a full channel may disable an action.
+  // Turn off the reductions and enlarge the channels, since either could disable a recorded action.
   const retargeted: Trace = {
     ...original,
     variant: name,
@@ -117,7 +124,7 @@ function isMatch(action: ClusterAction, recorded: TraceStep, members: Members): 
         action.message.type === findRecordedMessage(recorded)?.type &&
         isOnRecordedLink(action.message, recorded, members)
       );
-    // A module's own input must be the same, apart from the timeouts that it draws.
+    // A module's custom input must be the same, apart from its random timeouts.
     case "input":
     case "notice":
       return (
@@ -195,6 +202,9 @@ function selectBestMatch(
   return best!.step;
 }
 
+/**
+ * Measures how closely a step resembles the recorded one, by the criteria that `selectBestMatch` ranks.
+ */
 function compareWithRecorded(step: ClusterStep, recorded: TraceStep, members: Members) {
   const { action, sent, before, after } = step;
   const changes = diffStates(before, after, members);
@@ -202,7 +212,7 @@ function compareWithRecorded(step: ClusterStep, recorded: TraceStep, members: Me
   const mayExpire = action.kind === "tick" || action.kind === "advance";
   const { role } = after.localStates[action.member - 1]!.node;
   return {
-    // Another module's own state is not comparable, and only breaks a tie.
+    // Two modules' custom state (`own`) is not comparable, so a difference there only breaks ties.
     hasSameChanges: differing.every((field) => field === "own"),
     hasSameExpiry:
       mayExpire &&
@@ -213,7 +223,10 @@ function compareWithRecorded(step: ClusterStep, recorded: TraceStep, members: Me
   };
 }
 
-/** A timer can expire without a message, if its member is the only voter or waits for its disk. */
+/**
+ * Tests whether a tick made a timer expire. That usually sends a message, but not if the member is the
+ * only voter or is waiting for its disk, so we also look at its term and its disk.
+ */
 function showsExpiry(step: Pick<TraceStep, "member" | "changes"> & { sent: readonly unknown[] }) {
   const changed = step.changes.members[step.member] ?? {};
   return step.sent.length > 0 || "term" in changed || "disk" in changed;

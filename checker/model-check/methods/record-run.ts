@@ -1,10 +1,10 @@
 /**
- * Records a scheduler's run as a trace.
+ * Records a simulated or random run as a trace, which can be saved, replayed and viewed.
  *
- * A run is already a list of the model's actions. A trace adds what a search of all executions has: inboxes,
- * timeouts that are still open, and budgets. If a run has two restarts and delivers one message twice, its
- * actions are therefore taken in a model with `crashes: 2`, `restarts: 2` and `dup: 1`, and those become the
- * bounds of its trace.
+ * A run is already a list of the model's actions. But a trace also needs what an exhaustive search
+ * tracks: inboxes, timeouts that are not yet chosen, and fault budgets. So we take the run's actions
+ * again, in a model whose budgets are just large enough. If the run has two restarts and delivers one
+ * message twice, its trace gets the bounds `crashes: 2`, `restarts: 2` and `dup: 1`.
  */
 
 import { isEqual, omit, pickBy, sumBy, uniq, uniqWith } from "es-toolkit";
@@ -30,7 +30,7 @@ import { followStep, type RunStep } from "./follow-step.ts";
 export interface FollowedRun {
   /** The run's setup, with the budgets that its faults and requests need. */
   readonly setup: ModelSetup;
-  /** The model of that setup, in the forms that the judge and the recorder of traces take. */
+  /** The model of that setup, in the two forms needed to confirm a violation and to record a trace. */
   readonly cluster: ClusterTransitionSystem;
   readonly machine: ReturnType<typeof createUnreducedStateMachine>;
   /** The steps that the model was asked to take, and the path of those that it has taken. */
@@ -50,15 +50,16 @@ export function followRun<Step extends RunStep>(
 ): FollowedRun {
   const setup = allowFaults(start, steps);
   const cluster = createReducedCluster(setup, stepNode);
-  // To list a crash, the model tries out a module's restarts. That is slow, and most steps can do without it.
+  // To list the enabled crashes, the model tries out a module's restarts, which is slow. Most steps are
+  // ticks and deliveries, so for those we use a model that has no fault targets.
   const faultless = createReducedCluster(
     { ...setup, scenario: { ...setup.scenario, targets: [] } },
     stepNode,
   );
   const path: Path = new Path(cluster.initial[0], (state, member) => {
     const kind = steps[path.steps.length]?.action.kind;
-    const isUsual = kind === "tick" || kind === "deliver";
-    return listEnabledSteps(isUsual ? faultless : cluster, state, member);
+    const isTickOrDelivery = kind === "tick" || kind === "deliver";
+    return listEnabledSteps(isTickOrDelivery ? faultless : cluster, state, member);
   });
   for (const step of steps) if (!follow(path, step)) break;
   return { setup, cluster, machine: createUnreducedStateMachine(cluster), path, steps };
@@ -105,9 +106,9 @@ export function allowFaults(setup: ModelSetup, steps: readonly RunStep[]): Model
   );
   if (snapshotIndexes.length > 0) scenario.snapshotIndexes = uniq(snapshotIndexes);
 
-  const outlived = steps.map((_, position) => listOutlived(steps, position));
-  if (outlived.some(({ crash }) => crash)) scenario.messagesOutliveCrashes = true;
-  if (outlived.some(({ downtime }) => downtime)) scenario.queuesWhileDown = true;
+  const survivals = steps.map((_, position) => findSurvivedOutage(steps, position));
+  if (survivals.some(({ crash }) => crash)) scenario.messagesOutliveCrashes = true;
+  if (survivals.some(({ downtime }) => downtime)) scenario.queuesWhileDown = true;
 
   // A message that is never delivered stays in its channel, so a channel must be able to hold them all.
   const sent = sumBy(steps, ({ call }) => call?.result.sent.length ?? 0);
@@ -121,7 +122,7 @@ export function allowFaults(setup: ModelSetup, steps: readonly RunStep[]): Model
 }
 
 /** Says whether a step delivers a message that was sent before its receiver crashed, or while that was down. */
-function listOutlived(steps: readonly RunStep[], position: number) {
+function findSurvivedOutage(steps: readonly RunStep[], position: number) {
   const { action } = steps[position]!;
   if (!("message" in action) || action.kind === "lose") return { crash: false, downtime: false };
   const sending = steps.findIndex(({ call }) => call?.result.sent.includes(action.message));

@@ -1,9 +1,10 @@
 /**
- * Repeats a counterexample on another variant, to see whether a change cures it. For example, a trace
- * shows two leaders under a module, and `replay --on fixed.mjs` takes the same actions with the fix.
+ * Replays a counterexample on another variant, to see whether that variant fixes it. For example, a
+ * trace shows two leaders under a module, and `replay --on fixed.mjs` takes the same actions with the
+ * fix.
  *
- * Every step taken is one of the model (follow-trace.ts), so a violation is real. Without one, the verdict
- * is only "undecided", because other actions may still violate the property.
+ * Every step that we take is a step of the model (follow-trace.ts), so a violation is real. Without
+ * one, the property is only undecided, because other actions may still violate it.
  */
 
 import { describeTrap, searchWayOut } from "#checker/core/exhaustive/progress/trap.ts";
@@ -32,8 +33,9 @@ import { followTrace, type FollowedTrace, type ClaimWithReason } from "./follow-
 import type { TraceScope } from "./scopes.ts";
 
 /**
- * Tests whether a trace consists of finitely many actions, which were chosen to violate its property.
- * Any change of timing alters a count of rounds or step-downs, so repeating those would show nothing.
+ * Tests whether it makes sense to replay a trace on another variant. It must be a finite list of
+ * actions that were chosen to violate a property. We exclude counts of rounds or step-downs, because
+ * any change of timing alters those.
  */
 export const isRepeatable = ({ claim: { kind, property }, history }: Trace): boolean =>
   history === undefined &&
@@ -43,7 +45,7 @@ export const isRepeatable = ({ claim: { kind, property }, history }: Trace): boo
 export const repetition: Method<Property, TraceScope> = {
   name: "repetition",
   kind: "sample",
-  // A counterexample has one claim, which is all that a problem in its scope asks.
+  // The caller asks only about the property that the trace violates, whatever its kind.
   accepts: () => true,
 
   async run({ scope: { trace }, setup: { variant }, properties }, limits) {
@@ -75,10 +77,13 @@ export function repeatCounterexample(
   } else if (goal !== undefined) {
     return repeatTrap(original, followed, goal, property);
   }
-  return reportCure(original, followed, property);
+  return reportNotReproduced(original, followed, property);
 }
 
-/** Decides whether the state in which faults stop is still a trap for a goal. */
+/**
+ * Decides whether the state in which the faults stop is still a trap: one from which no execution
+ * reaches `goal`.
+ */
 function repeatTrap(
   original: Trace,
   followed: FollowedTrace,
@@ -95,11 +100,14 @@ function repeatTrap(
   const search = searchWayOut(setup, members, goal);
   if (search.outcome === "undecided") return leaveUndecided(property, { kind: "trapTooLarge" });
   const found = describeTrap(search, goal, stop);
-  if (found === null) return reportCure(original, followed, property);
+  if (found === null) return reportNotReproduced(original, followed, property);
   return claimViolation(property, followed.record(withPropertyFile(found, original)));
 }
 
-/** A variant may reach the goal of a trap only because it now fails at another. */
+/**
+ * Tries the other recovery goals. A variant may reach the original goal only because it now fails at
+ * another.
+ */
 function findTrapForOtherGoal(trace: Trace, variant: RaftVariant, property: Property) {
   const steps = trace.steps.slice(0, trace.claim.step);
   return recoveryGoals
@@ -110,13 +118,17 @@ function findTrapForOtherGoal(trace: Trace, variant: RaftVariant, property: Prop
     .find(isViolated);
 }
 
-/** A change that cures one violation may cause another in the same execution. The finding gets that trace. */
-function reportCure(original: Trace, followed: FollowedTrace, property: Property): Finding {
-  const cured = leaveUndecided(property, { kind: "otherActions" });
+/**
+ * Reports that the violation did not occur. If the same actions now violate another property, the
+ * finding gets that trace.
+ */
+function reportNotReproduced(original: Trace, followed: FollowedTrace, property: Property): Finding {
+  const notReproduced = leaveUndecided(property, { kind: "otherActions" });
   const others = findOtherViolations(followed, original.claim);
-  // A violation in the initial state may be skipped, and so must not hide a later one.
+  // Prefer a violation after the initial state. One in the initial state may be ignored, and must not
+  // hide a later one.
   const other = others.find(({ claim }) => claim.step !== 0) ?? others[0];
-  return other === undefined ? cured : { ...cured, trace: recordUpToClaim(followed, other) };
+  return other === undefined ? notReproduced : { ...notReproduced, trace: recordUpToClaim(followed, other) };
 }
 
 function recordUpToClaim(followed: FollowedTrace, found: ClaimWithReason): Trace {

@@ -1,9 +1,10 @@
 /**
- * Defines the sets of executions that the methods outside the core can examine.
+ * Defines the *scopes*: the sets of executions that a verdict can be about.
  *
- * The core knows one scope: all executions of a scenario. But "ElectionSafety holds" can also be said
- * of any network, and "no violation was found" of a million random steps. A problem names its scope,
- * check/methods.ts lists the methods for each kind, and the report prints the scope as the verdict's bounds.
+ * The core knows one scope, which is all executions of a scenario. But "ElectionSafety holds" can also
+ * be proved for any network, and "no violation was found" can be said of a million random steps. Each
+ * search input (`Problem`) names its scope, check/methods.ts lists the methods for each kind, and the
+ * report prints the scope as the verdict's bounds.
  */
 
 import type { Trace } from "#traces/format/documents.ts";
@@ -29,13 +30,16 @@ export type AnyProblem = Problem<Property, AnyScope>;
 export interface ScenarioScope {
   readonly kind: "scenario";
   /**
-   * Whether a search of this scenario ends only with the help of reductions. A user's invariant rules
-   * those out, so it can then be refuted, but not shown to hold.
+   * True if a search of this scenario ends only with state-space reductions. A user's invariant
+   * disables those, so it can then be refuted, but not shown to hold.
    */
   readonly isLarge?: boolean;
-  /** Whether progress gets only the exhaustive search, because the other methods have no limit on states. */
+  /**
+   * True if liveness gets only the exhaustive search. The other methods would not respect a small limit
+   * on states.
+   */
   readonly isBrief?: boolean;
-  /** How many entries a log may gain, should safety have to be proved. Default: as the proof chooses. */
+  /** How many entries a log may gain, if safety has to be proved. By default, the proof chooses. */
   readonly maxNewEntries?: number;
 }
 
@@ -44,14 +48,14 @@ export interface Sampling {
   readonly seed: number;
   /** The election timeouts to try, in ticks. */
   readonly electionTicks: readonly number[];
-  /** The size of each sample, as a fraction of its usual size. */
+  /** Scales the size of each search. 1 is the default size. */
   readonly effort: number;
   /**
-   * The fraction of the sample, at its end, that runs under load: a leader's window of unacknowledged
+   * The fraction of the search, at its end, that runs under load: a leader's window of unacknowledged
    * appends fills up, and members apply committed entries late.
    */
   readonly loadShare?: number;
-  /** Whether the executions keep the bounds of the problem's network on skew and delay. */
+  /** Whether the executions respect the network's bounds on clock skew and message delay. */
   readonly isTimed?: boolean;
   /** Whether new leaders often transfer the leadership at once. */
   readonly handsOver?: boolean;
@@ -89,8 +93,9 @@ export interface TimelineScope extends Pick<Sampling, "seed" | "effort"> {
 }
 
 /**
- * Pairs of runs, one of a change and one of its base, with the timers of `setup` (see comparison/). It concerns
- * two models and decides no property, so it is not the scope of any method.
+ * Pairs of runs that compare a modified variant with its base, with the timers of `setup` (see
+ * comparison/). No method has this scope, because a comparison involves two models and decides no
+ * property.
  */
 export interface AgainstBaseScope extends Omit<LatencyScope, "kind"> {
   readonly kind: "againstBase";
@@ -124,13 +129,19 @@ export interface StartsScope extends Pick<Sampling, "seed" | "effort"> {
   readonly part?: "first" | "rest";
 }
 
-/** The one execution that takes the actions of a finite counterexample, which any variant may have made. */
+/**
+ * The one execution that takes the actions of a finite counterexample, which may come from another
+ * variant.
+ */
 export interface TraceScope {
   readonly kind: "trace";
   readonly trace: Trace;
 }
 
-/** What a kind of scope covers. The facts on which an answer rests come from these, and never from the kind. */
+/**
+ * What a kind of scope covers. Code that derives a verdict asks for these traits, and never tests the
+ * kind itself.
+ */
 interface ScopeTraits {
   /** Whether it is only a random selection, in which a property can be refuted at most. */
   readonly isSampled?: true;
@@ -140,11 +151,11 @@ interface ScopeTraits {
   readonly keepsToScenario?: true;
   /** Whether it has every kind of step, so that all of a module's code can run. */
   readonly triesEveryStep?: true;
-  /** Whether it is one execution from a state that hardly any other search has. */
+  /** Whether it is a single execution, from a state that hardly any other search reaches. */
   readonly isGlimpse?: true;
-  /** Whether its bounds say that it covers no transfer and no read. */
+  /** Whether its bounds exclude leadership transfers and reads. */
   readonly excludesRequests?: true;
-  /** Whether the suite's samples take its place if it cannot be searched. */
+  /** Whether the random searches of the default checks replace it if it cannot be searched. */
   readonly isReplaceable?: true;
 }
 

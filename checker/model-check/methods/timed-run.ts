@@ -1,13 +1,14 @@
 /**
- * Chooses a cluster's actions by real time, which is counted in ticks. A run may begin like this:
+ * Runs a cluster as a discrete-event simulation, in which time is a real number of ticks. A run may
+ * begin like this:
  *
  *     0.31   member 2 ticks, times out, and asks the others for their votes
  *     0.38   member 1 gets the request, and grants it
  *     0.52   member 2 gets the vote, and becomes leader
  *     0.77   member 3 ticks
  *
- * Each member ticks at its own offset. Links are FIFO, and the peers of a restarted member connect at once.
- * A subclass supplies the luck: the offsets, the latencies and the election timeouts.
+ * Each member ticks at its own offset. Links are FIFO, and the peers of a restarted member connect at
+ * once. A subclass makes the random choices: the offsets, the latencies and the election timeouts.
  */
 
 import type { MemberAction } from "#model/cluster/actions.ts";
@@ -24,8 +25,11 @@ import type { NodeId } from "#model/raft/ids.ts";
 import type { Message } from "#model/raft/message.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 
-/** A tick or a delivery, and when it is due. A clock keeps its appointment, and moves it on with each tick. */
-interface Appointment {
+/**
+ * A tick or a delivery, and when it is due. Each clock reuses one event, whose time advances with each
+ * tick.
+ */
+interface ScheduledEvent {
   at: number;
   readonly action: MemberAction & { readonly kind: "tick" | "deliver" };
 }
@@ -33,8 +37,8 @@ interface Appointment {
 export abstract class TimedRun<Step extends Pick<MemberStep, "member" | "sent">> {
   now = 0;
   readonly members: Member[];
-  /** The next appointment is the last, where an array is quickest to change. */
-  #agenda: Appointment[] = [];
+  /** The pending events, with the earliest last, because an array is quickest to change at its end. */
+  #queue: ScheduledEvent[] = [];
   /** When the latest message on each link arrives. No later one may overtake it. */
   #lastArrivals: number[];
 
@@ -68,28 +72,33 @@ export abstract class TimedRun<Step extends Pick<MemberStep, "member" | "sent">>
     return step;
   }
 
-  /** Lets time pass. Once `isOver` returns true, steps that were due are left out, so the run must end there. */
+  /**
+   * Lets time pass. If `isOver` returns true, the events that were still due are skipped, so the run
+   * must not be continued.
+   */
   wait(ticks: number, isOver?: () => boolean): void {
     this.waitUntil(this.now + ticks, isOver);
   }
 
   waitUntil(until: number, isOver?: () => boolean): void {
-    while (this.#agenda.length > 0 && this.#agenda.at(-1)!.at <= until && !isOver?.()) {
-      const appointment = this.#agenda.pop()!;
-      this.now = appointment.at;
-      if (appointment.action.kind === "tick") this.#prepareTick(appointment);
-      this.take(appointment.action);
+    while (this.#queue.length > 0 && this.#queue.at(-1)!.at <= until && !isOver?.()) {
+      const event = this.#queue.pop()!;
+      this.now = event.at;
+      if (event.action.kind === "tick") this.#prepareTick(event);
+      this.take(event.action);
     }
     this.now = until;
   }
 
-  /** Schedules a member's next tick, and lets its server do what precedes this one. */
-  #prepareTick(appointment: Appointment): void {
-    appointment.at += 1;
-    this.#schedule(appointment);
+  /**
+   * Schedules a member's next tick, and lets its server take the actions that precede the current one.
+   */
+  #prepareTick(event: ScheduledEvent): void {
+    event.at += 1;
+    this.#schedule(event);
 
     const { members, rules } = this;
-    const { member } = appointment.action;
+    const { member } = event.action;
     if (!mayActBeforeTick(members[member - 1]!, rules)) return;
     const awaitsSnapshot = (peer: NodeId): boolean =>
       this.hasInFlight(({ type, to }) => type === "MsgSnap" && to === peer);
@@ -120,17 +129,17 @@ export abstract class TimedRun<Step extends Pick<MemberStep, "member" | "sent">>
 
   /** The number of messages in flight, and of running clocks. */
   get appointments(): number {
-    return this.#agenda.length;
+    return this.#queue.length;
   }
 
   hasInFlight(matches: (message: Message) => boolean): boolean {
-    return this.#agenda.some(({ action }) => action.kind === "deliver" && matches(action.message));
+    return this.#queue.some(({ action }) => action.kind === "deliver" && matches(action.message));
   }
 
   /** Makes a new run go on from where another one is, as if that had happened `shift` ticks later. */
   protected continueFrom(other: TimedRun<Step>, shift = 0): void {
     this.now = other.now + shift;
-    this.#agenda = other.#agenda.map(({ at, action }) => ({ at: at + shift, action }));
+    this.#queue = other.#queue.map(({ at, action }) => ({ at: at + shift, action }));
     this.#lastArrivals = other.#lastArrivals.map((at) => at + shift);
   }
 
@@ -145,17 +154,20 @@ export abstract class TimedRun<Step extends Pick<MemberStep, "member" | "sent">>
     this.#schedule({ at, action: { kind: "deliver", member: to, message } });
   }
 
-  /** A step of insertion sort, since the agenda is short. Appointments for one time keep their order. */
-  #schedule(appointment: Appointment): void {
-    const agenda = this.#agenda;
-    let position = agenda.length;
-    for (; position > 0 && agenda[position - 1]!.at <= appointment.at; position -= 1)
-      agenda[position] = agenda[position - 1]!;
-    agenda[position] = appointment;
+  /**
+   * Inserts an event as insertion sort does, which is fast for so short a queue. Simultaneous events
+   * keep their order.
+   */
+  #schedule(event: ScheduledEvent): void {
+    const queue = this.#queue;
+    let position = queue.length;
+    for (; position > 0 && queue[position - 1]!.at <= event.at; position -= 1)
+      queue[position] = queue[position - 1]!;
+    queue[position] = event;
   }
 
-  #cancel(member: NodeId, kind: Appointment["action"]["kind"]): void {
-    this.#agenda = this.#agenda.filter(
+  #cancel(member: NodeId, kind: ScheduledEvent["action"]["kind"]): void {
+    this.#queue = this.#queue.filter(
       ({ action }) => action.member !== member || action.kind !== kind,
     );
   }

@@ -1,11 +1,17 @@
-/** Turns one random number, a *draw*, into the concrete election timeouts that a run needs. */
+/**
+ * Derives concrete election timeouts from one random number, which actions store in their field `draw`.
+ *
+ * One step may reset the election timer several times, and each reset needs a random timeout. Packing
+ * them into one number makes an action reproducible and easy to shrink: a `draw` of 0 always gives the
+ * shortest timeouts.
+ */
 
 import { copyMember, type Member } from "#model/cluster/member.ts";
 import { listDrawnNodes } from "#model/cluster/timers/open-timeouts.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 import { Random } from "#checker/core/random.ts";
 
-/** Returns a random value for the field `draw` of an action or a start. */
+/** Returns a random value for the field `draw` of an action or an initial state. */
 export const pickDraw = (random: Random): number => random.drawInteger(2 ** 30);
 
 /**

@@ -1,9 +1,11 @@
 /**
- * Runs benchmark cases on one variant: a cluster boots, settles, meets the event, and is measured.
+ * Runs benchmark cases (cases.ts) on one variant. Each run boots a cluster, waits until it has a stable
+ * leader, applies the case's event, such as a crash of that leader, and measures the consequences.
  *
- * The cluster must really have run before the event, because many changes act on what a member has learned
- * in the meantime. In tikv#8216, for example, a follower falls asleep after a heartbeat, and then misses the
- * first election after its leader's death. A cluster that merely begins with a dead leader shows no difference.
+ * The cluster must really have run before the event, because many variants act on what a member has
+ * learned in the meantime. In tikv#8216, for example, a follower hibernates after a heartbeat, and then
+ * misses the first election after its leader crashes. A cluster that simply began with a dead leader
+ * would not show that.
  */
 
 import { getVariantSteps } from "#checker/core/variant-steps/loaded-module.ts";
@@ -19,32 +21,41 @@ import type { FollowerReturn, BenchmarkCase } from "./cases.ts";
 import { measure, reachesMajority, isRefused, type Measurements } from "./measure.ts";
 import { combineHash, PairedRun, type ComparedVariant } from "./paired-run.ts";
 
-/** A cluster that has settled. */
+/** A cluster that has booted, and has kept one leader for at least two election timeouts. */
 interface SettledCluster {
   readonly run: PairedRun;
-  /** The member that has each role. */
+  /** The IDs of the members, indexed by role: first the leader, and then the others in random order. */
   readonly membersByRole: readonly NodeId[];
 }
 
-/** In election timeouts: how long a boot waits for its first leader without the late member, and in all. */
-const [maxLateTimeouts, maxBootTimeouts] = [3, 30];
+/** How long a boot waits for its first leader before it starts the last member anyway. */
+const maxLateTimeouts = 3;
+/** After this many election timeouts without a stable leader, the boot has failed. */
+const maxBootTimeouts = 30;
 
-/** A cold start forgets nearly all of the boot, so its many runs can share this many boots. */
+/**
+ * Restarting all members erases nearly every effect of the boot, so the runs of that case save time by
+ * sharing this many boots.
+ */
 const sharedBoots = 32;
 
-/** What a random number decides. The lower numbers are the IDs of members, for their clocks and links. */
+/**
+ * The keys for `PairedRun.random`, one for each random decision. They begin above 100 because the
+ * members' IDs are the keys for clocks and links.
+ */
 const purposes = { late: 101, settled: 102, membersByRole: 103, start: 104, absence: 106 };
 
 export class CaseRunner {
   /** The steps of all runs so far. */
   steps = 0;
-  readonly #protocol: ComparedVariant;
+  readonly #comparedVariant: ComparedVariant;
   readonly #initial: readonly Member[];
   readonly #boots = new Map<number, SettledCluster | null>();
 
   /**
    * @param setup - Its scenario must be a cluster with empty disks.
-   * @param options - The mean latency is in ticks. A runner that `records` is slow, and notes each step.
+   * @param options - `latency` is the mean message delay, in ticks. `records` keeps every step for a
+   *   trace, which is slow. `omitsReads` is for a variant that does not support reads.
    */
   constructor(
     readonly setup: ModelSetup,
@@ -56,20 +67,24 @@ export class CaseRunner {
     },
   ) {
     const steps = getVariantSteps(setup.variant);
-    // Only the checked step gives its results the form that those of a trace have.
+    // To record a trace, we need the step function that checks the module's contract. Only its results
+    // have the same form as those in a trace.
     const step = options.records ? steps.checked : steps.unchecked;
     const cluster = new ConcreteCluster(setup, (node, input, rules) => {
       this.steps += 1;
       return step(node, input, rules);
     });
-    this.#protocol = { cluster, latency: options.latency, omitsReads: options.omitsReads };
+    this.#comparedVariant = { cluster, latency: options.latency, omitsReads: options.omitsReads };
     this.#initial = drawInitialTimeouts(cluster.initial.localStates, 0, cluster.rules);
   }
 
   /**
-   * Returns null if the cluster does not settle, the event cannot happen, or it leaves no majority.
+   * Runs a case once, and measures the result.
    *
-   * @param number - Selects the random numbers. Runs of two variants with the same number have the same luck.
+   * @param number - The number of the run, which selects its random choices. Two variants that are run
+   *   with the same number get the same timeouts and latencies.
+   * @returns Null if the run cannot be compared: the cluster gets no stable leader, the event cannot
+   *   happen, or no majority is left after it.
    * @throws PanicError if a member panics.
    */
   runCase(
@@ -90,20 +105,22 @@ export class CaseRunner {
     return { boot, outcome: measure(run, benchmarkCase.kind === "transfer" ? follower : null) };
   }
 
-  /** Tests whether this cluster has never settled in its boots so far, although that of `other` does. */
+  /** Tests whether every boot so far has failed, although `other` succeeds in one of the same boots. */
   isStuckUnlike(other: CaseRunner): boolean {
     if ([...this.#boots.values()].some((boot) => boot !== null)) return false;
     return [...this.#boots.keys()].some((number) => other.#boot(number) !== null);
   }
 
   /**
-   * One member boots only once the others have a leader. A member that wins every election would otherwise
-   * never be a follower, as member 1 does in scylladb#30099.
+   * Boots a cluster, and runs it until its leader is stable. Returns null if that takes too long.
+   *
+   * One random member starts only after the others have elected a leader. Otherwise, a member that wins
+   * every election would never be tested as a follower, as with member 1 in scylladb#30099.
    */
   #boot(number: number): SettledCluster | null {
-    const { members, electionTick } = this.#protocol.cluster.rules;
+    const { members, electionTick } = this.#comparedVariant.cluster.rules;
     const { seed, records } = this.options;
-    let run = new PairedRun(this.#protocol, combineHash(seed, number), this.#initial);
+    let run = new PairedRun(this.#comparedVariant, combineHash(seed, number), this.#initial);
     if (records) run.recorded = [];
 
     const late = members[Math.floor(run.random(purposes.late) * members.length)]!;
@@ -112,13 +129,16 @@ export class CaseRunner {
     while (run.elections.length === 0 && run.now < maxLateTimeouts * electionTick) run.wait(1);
     run.restart([late]);
 
-    // A fixed wait would always meet a periodic timer in the same part of its period.
+    // The wait has a random length. With a fixed one, the event would always hit a periodic timer at
+    // the same point of its period.
     const settledTicks = (2 + run.random(purposes.settled)) * electionTick;
     const lateBoot = run.now;
     const isSettled = (): boolean =>
       run.now >= Math.max(lateBoot, run.elections.at(-1)?.at ?? Infinity) + settledTicks &&
       run.listLeaders().length === 1;
     for (; !isSettled(); run.wait(1)) if (run.now >= maxBootTimeouts * electionTick) return null;
+    // Two variants may need different times to boot. Random choices depend on the time, so we move both
+    // clocks to the same value.
     run = run.copyAt(2 * maxBootTimeouts * electionTick);
     run.wait(run.random(purposes.start));
 
@@ -131,7 +151,7 @@ export class CaseRunner {
   }
 }
 
-/** Returns false if the event cannot happen, as when the leader refuses a membership change. */
+/** Applies a case's event. Returns false if it cannot happen, as when the leader refuses a transfer. */
 function applyEvent(
   { run, membersByRole }: SettledCluster,
   { kind, roles, input }: BenchmarkCase,
@@ -158,7 +178,8 @@ function applyEvent(
     case "write":
       return run.take({ kind: "propose", member: leader.id }) !== null;
     case "transfer": {
-      // A design may refuse transfers. Only one that the leader takes on can fail.
+      // A variant may refuse transfers by design. We measure only a transfer that the leader has acted
+      // on.
       const step = run.take({ kind, member: leader.id, to: member });
       if (isRefused(step)) return false;
       return step!.sent.length > 0 || !isJsonEqual(step!.member.node, leader);
@@ -166,19 +187,20 @@ function applyEvent(
     default: {
       const change = { kind, member };
       if (!isChangeValid(membershipOf(leader, rules), change)) return false;
-      // If only one of two variants made the change, their clusters would differ in size, and not in quality.
+      // Require that the leader has appended the change. If only one of the two variants did, we would
+      // be comparing clusters of different sizes.
       const { log } = run.take({ kind: "change", member: leader.id, change })!.member.node;
       return runsAfter(log, lastIndex(leader.log)).some((entry) => entry.change !== undefined);
     }
   }
 }
 
-/** Lets a follower miss some writes, and then brings it back. */
+/** Lets a crashed or isolated follower miss some writes, and then restarts or reconnects it. */
 function bringBack(run: PairedRun, follower: NodeId, followerReturn: FollowerReturn): void {
   const [min, max] = followerReturn.timeouts;
   const timeouts = min + (max - min) * run.random(purposes.absence);
   const ticks = timeouts * run.rules.electionTick;
-  // The writes come late, when a leader that needed this follower has noticed its absence.
+  // The writes come at the end of the absence, so that the leader has had time to notice it.
   const pause = ticks / 8;
   run.wait(ticks - pause * followerReturn.writes);
   for (let left = followerReturn.writes; left > 0; left -= 1) {

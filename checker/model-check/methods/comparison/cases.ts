@@ -1,10 +1,16 @@
 /**
- * Lists the *benchmark cases* in which a change is compared with its base. A case is something that happens to a
- * healthy cluster: one event, as in "the leader crashes", or the absence and return of a follower. It names
- * no message and no term, so it means the same for both variants.
+ * Lists the benchmark cases in which a modified variant is compared with its base, the release that it
+ * modifies.
  *
- * An event concerns members by their *roles*, which each run gives to other members. Role 0 is the first
- * leader, and roles 1 and 2 are two of its followers.
+ * A case is something that happens to a healthy cluster. It is either one event, such as "the leader
+ * crashes", or the absence and return of a follower. It mentions no message and no term, so it means
+ * the same for both variants.
+ *
+ * Which member leads differs from run to run, so a case refers to members by role. Role 0 is the first
+ * leader, and roles 1 and 2 are two of its followers. For example, this cuts the link between two
+ * followers:
+ *
+ *     { kind: "cut", roles: [1, 2] }
  */
 
 import { listOwnInputs } from "#model/cluster/requests/own-inputs.ts";
@@ -13,7 +19,7 @@ import { modelsMembership } from "#model/cluster/variants/borrowed-rules.ts";
 import { supports } from "#model/cluster/variants/unsupported.ts";
 import type { OwnInput } from "#model/raft/inputs.ts";
 
-/** In these texts, X and Y stand for the event's roles. */
+/** The description of each event. X and Y are replaced with its first and second role. */
 const eventTexts = {
   crash: "X crashes",
   restart: "X restarts",
@@ -29,12 +35,12 @@ const eventTexts = {
   input: "X gets the input",
 };
 
-/** The time that a follower is away, as a range in election timeouts, and the writes that it misses. */
+/** How long a follower is away (a range, in election timeouts), and how many writes it misses. */
 const shortAbsence = { timeouts: [0.2, 0.8], writes: 1 } as const;
 const longAbsence = { timeouts: [2, 4], writes: 2 } as const;
 
 // prettier-ignore
-const returns = [
+const followerReturns = [
   { kind: "crash",   ...longAbsence,  restarts: true,  text: "restarts after two writes" },
   { kind: "crash",   ...shortAbsence, restarts: true,  text: "quickly restarts after a write" },
   { kind: "isolate", ...longAbsence,  restarts: false, text: "returns after two writes" },
@@ -42,9 +48,12 @@ const returns = [
   { kind: "crash",   ...longAbsence,  restarts: true,  text: "restarts after two writes and a compaction", compacts: true },
 ] as const;
 
-export type FollowerReturn = (typeof returns)[number] & { readonly compacts?: true };
+export type FollowerReturn = (typeof followerReturns)[number] & { readonly compacts?: true };
 
-/** The cluster of a case. If it has more members than voters, the last role is outside until it is added. */
+/**
+ * The size of a case's cluster. If `members` exceeds `voters`, the last member starts outside the
+ * configuration, so that the case can add it.
+ */
 export interface Shape {
   readonly members: number;
   readonly voters: number;
@@ -54,36 +63,37 @@ export interface BenchmarkCase {
   readonly shape: Shape;
   readonly kind: keyof typeof eventTexts;
   readonly roles: readonly number[];
-  /** One of the module's own inputs. Its peer, if it has one, is the second role. */
+  /** A custom input that the variant's module declares. If it names a peer, that is the second role. */
   readonly input?: Omit<OwnInput, "peer">;
-  /** How the follower comes back, if it does. */
+  /** How the crashed or isolated follower returns. If this is absent, it stays away. */
   readonly followerReturn?: FollowerReturn;
 }
 
+/** Lists the cases for one cluster size, except those that need a feature which the variant lacks. */
 export function listCases(shape: Shape, setup: ModelSetup): BenchmarkCase[] {
   const create = (kinds: BenchmarkCase["kind"][], roleLists: number[][]): BenchmarkCase[] =>
     kinds.flatMap((kind) => roleLists.map((roles) => ({ shape, kind, roles })));
   if (shape.voters < shape.members) return create(["addVoter", "addLearner"], [[shape.voters]]);
 
-  const either = [[0], [1]];
+  const leaderOrFollower = [[0], [1]];
   const links = shape.members > 2 ? [[0, 1], [1, 2]] : [[0, 1]]; // prettier-ignore
   const rules = resolveSetupRules(setup);
   const inputs = listOwnInputs(rules, rules.members[0]!)
     .filter(({ peer }) => peer === undefined || peer === rules.members[1])
     .flatMap(({ peer, ...input }) => {
-      const roleLists = peer === undefined ? either : [...links, [1, 0]];
+      const roleLists = peer === undefined ? leaderOrFollower : [...links, [1, 0]];
       return create(["input"], roleLists).map((benchmarkCase) => ({ ...benchmarkCase, input }));
     });
-  const possibleReturns = returns.filter(
+  const possibleReturns = followerReturns.filter(
     ({ compacts }: FollowerReturn) => !compacts || supports(rules, "snapshots"),
   );
   return [
-    ...create(["crash", "restart", "isolate"], either),
+    ...create(["crash", "restart", "isolate"], leaderOrFollower),
     ...create(["transfer"], [[1]]),
     ...create(["restartAll", "write"], [[]]),
     ...create(["compact"], supports(rules, "snapshots") ? [[]] : []),
     ...create(["cut"], links),
-    ...create(["remove"], modelsMembership(setup.variant) ? either : []),
+    ...create(["remove"], modelsMembership(setup.variant) ? leaderOrFollower : []),
     ...possibleReturns.map((followerReturn) => ({
       shape,
       kind: followerReturn.kind,

@@ -1,9 +1,14 @@
 /**
- * Answers "Where is a change worse than its base?". Much harm heals by itself, so that no property sees it: a
- * needless resignation, or a transfer whose target loses. But the base does better in the same situation.
+ * Finds the situations in which a modified variant performs worse than its base, the release that it
+ * modifies.
  *
- * So both meet the same cases (cases.ts), with the same luck (paired-run.ts). Clients measure each run
- * (measure.ts), and difference-search.ts decides which differences are real.
+ * Many regressions violate no property, because the cluster recovers by itself. For example, a leader
+ * steps down needlessly, or the target of a leadership transfer loses its election. Such a regression
+ * shows only in a comparison with the base.
+ *
+ * So we run both variants through the same benchmark cases (cases.ts), with the same random timeouts
+ * and latencies (paired-run.ts). Simulated clients measure each run (measure.ts), and
+ * difference-search.ts decides which differences are statistically significant.
  */
 
 import { attempt, meanBy, sortBy } from "es-toolkit";
@@ -30,27 +35,35 @@ type ComparisonOutcome = { readonly steps: number } & (
       readonly kind: "compared";
       readonly comparison: Comparison;
       readonly comparedSizes: readonly number[];
-      /** One run with the largest loss, and the figures of that run alone. */
+      /** A typical run of the largest regression, with the measurements of that run alone. */
       readonly example?: { readonly trace: Trace; readonly difference: Difference };
     }
-  /** A new cluster of the change gets no lasting leader, so no case of that size could begin. */
+  /**
+   * The modified variant elects no stable leader in some cluster size, so those cases could not run.
+   */
   | { readonly kind: "unsettled"; readonly reason: string }
-  /** A member of the change has panicked. The trace is null if the model cannot repeat that. */
+  /**
+   * A member of the modified variant panicked. The trace is null if the model cannot reproduce that.
+   */
   | { readonly kind: "panic"; readonly reason: string; readonly trace: Trace | null }
 );
 
 /**
- * @param setup - The change in an empty cluster, on an asynchronous network.
- * @throws NoStartError if the module excludes every cluster.
- * @throws LimitReachedError if a limit ends the comparison, whose figures must not depend on the machine's speed.
+ * Compares a variant with its base, and ranks the significant differences, the largest first.
+ *
+ * @param setup - The modified variant in an empty cluster, on an asynchronous network.
+ * @throws NoStartError if the module's `allowsStart` excludes every cluster.
+ * @throws LimitReachedError if a limit is reached. We report no partial result, because it would depend
+ *   on the speed of the machine.
  */
 export async function compareWithBase(
   setup: ModelSetup,
   { sizes, seed, effort, latencyMs }: AgainstBaseScope,
   limits: Limits,
 ): Promise<ComparisonOutcome> {
-  // Each size also has a cluster that lacks one member, which a case can add.
-  // A module's `allowsStart` may take a third member for granted, and throw without it.
+  // For each size, we also run a cluster with one voter fewer, to which a case can add the last member.
+  // `attempt` skips a size for which the module's `allowsStart` throws, for example because it assumes
+  // that there is a third member.
   const shapes = sizes
     .flatMap((members) => [members, members - 1].map((voters) => ({ members, voters })))
     .filter(({ members, voters }) => members === voters || modelsMembership(setup.variant))
@@ -91,25 +104,27 @@ export async function compareWithBase(
   const comparison = { ...counts, differences: ranked.map((each) => summarize(each, setup)) };
   const outcome = { kind: "compared", steps: search.steps, comparison, comparedSizes } as const;
 
+  // As an example of the largest regression, record the run in which it has its median size.
   const worst = ranked.find(({ size }) => size > 0);
   if (worst === undefined) return outcome;
   const { benchmarkCase, measure, pairs } = worst;
-  const losses = pairs.filter((pair) => subtract(pair, measure) > 0);
-  const typical = sortBy(losses, [(pair) => subtract(pair, measure)])[losses.length >> 1]!;
+  const worsePairs = pairs.filter((pair) => subtract(pair, measure) > 0);
+  const medianPair = sortBy(worsePairs, [(pair) => subtract(pair, measure)])[worsePairs.length >> 1]!;
   const run = recordMeasuredRun(
     createRecorder(benchmarkCase),
     benchmarkCase,
-    typical.number,
+    medianPair.number,
     measure,
   );
   if (run === undefined) return outcome;
   const example = {
     trace: run.trace,
-    difference: summarize({ ...worst, pairs: [typical] }, setup),
+    difference: summarize({ ...worst, pairs: [medianPair] }, setup),
   };
   return { ...outcome, comparison: { ...comparison, firstStep: run.firstStep }, example };
 }
 
+/** Returns `setup` with a scenario for an empty cluster of the given size. */
 function resize(setup: ModelSetup, { members, voters }: Shape): ModelSetup {
   const ids = defaultMemberIdentities(members).map(({ node }) => node);
   const scenario = {
@@ -123,6 +138,7 @@ function resize(setup: ModelSetup, { members, voters }: Shape): ModelSetup {
   return { ...setup, scenario };
 }
 
+/** Converts a difference to its form in the report, where times are in milliseconds. */
 function summarize(found: ConfirmedDifference, { scenario }: ModelSetup): Difference {
   const { benchmarkCase, measure, size, pairs } = found;
   const scale = isTime(measure) ? scenario.electionTick * scenario.tickMs : 1;

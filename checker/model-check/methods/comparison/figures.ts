@@ -1,4 +1,8 @@
-/** Defines the part of a report that compares a change with its base. */
+/**
+ * Defines the part of the JSON report that compares a modified variant with its base. Each difference
+ * is one measure in one benchmark case, such as the time to commit a write after the leader is
+ * isolated.
+ */
 
 import Type from "typebox";
 
@@ -11,13 +15,15 @@ import {
 } from "#traces/format/shared-types.ts";
 
 /**
- * What is measured in a run. Less is better.
- * - "read", "write": the time until a client that asks the leader at the last event is served;
- * - "laterRead", "laterWrite": the same for a client that comes once the cluster is calm again;
- * - "catchUp": the time after the last event in which some member lacks a leader or its committed log;
- * - "elections": the leaders that are elected, apart from the targets of transfers;
- * - "failedTransfers": 1 if the target of a transfer is not elected within an election timeout, and else 0;
- * - "snapshots": the snapshots that are sent.
+ * What is measured in a run. For every measure, less is better.
+ * - "read", "write": the time until a client is served, if it asks right after the case's last event.
+ * - "laterRead", "laterWrite": the same for a client that asks once the cluster is healthy again.
+ * - "catchUp": the time after the last event during which some member lacks a leader or its committed
+ *   log.
+ * - "elections": the number of leaders elected, not counting the target of a leadership transfer.
+ * - "failedTransfers": 1 if the target of a transfer is not elected within an election timeout,
+ *   otherwise 0.
+ * - "snapshots": the number of snapshots sent.
  */
 const timeMeasures = ["write", "read", "catchUp", "laterWrite", "laterRead"] as const;
 export const measures = [...timeMeasures, "elections", "failedTransfers", "snapshots"] as const;
@@ -25,10 +31,12 @@ export type Measure = (typeof measures)[number];
 
 export const isTime = (measure: Measure): boolean => timeMeasures.some((each) => each === measure);
 
-const figureSchema = strictObject({
-  /** A time is in milliseconds. A client that gives up counts with the time that it has waited. */
+const measurementSchema = strictObject({
+  /**
+   * The mean over all runs. Times are in milliseconds, and include the wait of a client that gave up.
+   */
   mean: Type.Number(),
-  /** The runs in which it gave up. */
+  /** The number of runs in which the client gave up. */
   givenUp: countSchema,
 });
 
@@ -39,10 +47,11 @@ const differenceSchema = strictObject({
   members: countSchema,
   measure: stringEnum(...measures),
   direction: stringEnum("worse", "better"),
-  changed: figureSchema,
-  base: figureSchema,
-  /** The pairs of runs behind those figures, and those of them that differ in this direction. */
+  changed: measurementSchema,
+  base: measurementSchema,
+  /** The number of pairs of runs behind `changed` and `base`. */
   runs: countSchema,
+  /** How many of those pairs differ in `direction`. */
   differingRuns: countSchema,
 });
 export type Difference = InferReadonly<typeof differenceSchema>;
@@ -50,12 +59,16 @@ export type Difference = InferReadonly<typeof differenceSchema>;
 export const comparisonSchema = strictObject({
   /** The cases that were compared in at least one pair of runs. */
   cases: countSchema,
-  /** The cases that were left when the steps ran out: never run, or not often enough. */
+  /** The cases that never ran, because the step budget was spent. */
   untriedCases: countSchema,
+  /** The cases that ran, but too few times for a decision. */
   undecidedCases: countSchema,
-  /** The largest comes first. An election, a failed transfer or a snapshot counts as much as an election timeout. */
+  /**
+   * Sorted by size, the largest first. One election, failed transfer or snapshot weighs as much as a
+   * delay of one election timeout.
+   */
   differences: Type.Array(differenceSchema),
-  /** In the trace of the largest loss, the number of the step at which the case begins. */
+  /** The step at which the case's event begins, in the trace of the largest regression. */
   firstStep: Type.Optional(countSchema),
 });
 export type Comparison = InferReadonly<typeof comparisonSchema>;

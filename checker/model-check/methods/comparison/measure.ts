@@ -1,9 +1,11 @@
 /**
- * Measures a cluster at the end of a case, as a client would.
+ * Measures a cluster after a benchmark case's event, as its clients would experience it. For example,
+ * after the leader crashes: how long does a write take, and how many elections are needed?
  *
- * A request can cure what was wrong: a write wakes replication, and a read sends heartbeats. So the run itself
- * gets no request, and each client has a copy of it. One reads and one writes as soon as there is a leader to
- * ask. Two more do so once the cluster is calm again.
+ * A request can hide the problem that we want to measure, because a write restarts replication and a
+ * read sends heartbeats. So the run itself gets no requests, and each client works on its own copy of
+ * the run. One client reads and one writes as soon as there is a leader. Two more do so once the
+ * cluster is healthy again.
  */
 
 import type { MemberStep } from "#model/cluster/concrete.ts";
@@ -23,57 +25,72 @@ interface Measurement {
 
 export type Measurements = Readonly<Record<Measure, Measurement>>;
 
-/** After this many election timeouts, a client gives up. No time that is measured exceeds it. */
+/** A client gives up after this many election timeouts, so no measured time exceeds it. */
 export const maxWaitInTimeouts = 6;
 
-/** A run lasts until every timer that was running at the last event has expired, and has had its effect. */
+/**
+ * The shortest observation, in election timeouts. A randomized timer expires within two, and the rest
+ * gives it time to have its effect.
+ */
 const minTimeouts = 2.3;
 
-/** @param target - The member to which a transfer has just been requested, if any. */
+/**
+ * Continues a run until the cluster has been healthy for an election timeout, and takes all
+ * measurements.
+ *
+ * @param target - The member to which a leadership transfer has just been requested, if any.
+ */
 export function measure(run: PairedRun, target: NodeId | null): Measurements {
   const { electionTick } = run.rules;
   const start = run.now;
   const logEnds = new Map<number, number>();
   let early: Pick<Measurements, "read" | "write"> | undefined;
-  let [ticks, laggingTicks, calmTicks] = [0, 0, 0];
+  let [ticks, laggingTicks, healthyTicks] = [0, 0, 0];
 
-  const isCalm = () => ticks >= minTimeouts * electionTick && calmTicks >= electionTick;
-  for (; ticks < maxWaitInTimeouts * electionTick && !isCalm(); ticks += 1) {
-    if (early === undefined && run.listLeaders().length > 0) early = serveBoth(run, start);
+  const hasRecovered = () => ticks >= minTimeouts * electionTick && healthyTicks >= electionTick;
+  for (; ticks < maxWaitInTimeouts * electionTick && !hasRecovered(); ticks += 1) {
+    if (early === undefined && run.listLeaders().length > 0) early = measureReadAndWrite(run, start);
     run.wait(0.5);
-    calmTicks = isCaughtUp(run, logEnds) ? calmTicks + 1 : 0;
-    if (calmTicks === 0) laggingTicks += 1;
+    healthyTicks = isCaughtUp(run, logEnds) ? healthyTicks + 1 : 0;
+    if (healthyTicks === 0) laggingTicks += 1;
     run.wait(0.5);
   }
 
-  const late = serveBoth(run, run.now);
-  // A target that loses its election cannot campaign again within a timeout.
-  const isHandedOver = run.elections.some(
+  const late = measureReadAndWrite(run, run.now);
+  // A target that loses its election cannot campaign again within a timeout. So a win within that time
+  // is due to the transfer, and a later one is an ordinary election.
+  const hasTransferSucceeded = run.elections.some(
     ({ winner, at }) => winner === target && at < start + electionTick,
   );
-  const { read, write } = early ?? serveBoth(run, start);
+  const { read, write } = early ?? measureReadAndWrite(run, start);
   return {
     read,
     write,
     laterRead: late.read,
     laterWrite: late.write,
     catchUp: { value: laggingTicks / electionTick, run },
-    elections: { value: run.elections.length - Number(isHandedOver), run },
-    failedTransfers: { value: Number(target !== null && !isHandedOver), run },
+    elections: { value: run.elections.length - Number(hasTransferSucceeded), run },
+    failedTransfers: { value: Number(target !== null && !hasTransferSucceeded), run },
     snapshots: { value: run.sentSnapshots, run },
   };
 }
 
-const serveBoth = (run: PairedRun, start: number) => ({
-  read: run.protocol.omitsReads ? { value: 0, run } : serve(run.copy(), start, createReader),
-  write: serve(run.copy(), start, createWriter),
+const measureReadAndWrite = (run: PairedRun, start: number) => ({
+  read: run.protocol.omitsReads ? { value: 0, run } : measureRequest(run.copy(), start, createReader),
+  write: measureRequest(run.copy(), start, createWriter),
 });
 
-/** Returns a function that asks a leader, and then tells whether that has refused. */
+/**
+ * Creates a client that calls `onServed` once its request succeeds. The returned function sends the
+ * request to a leader, and returns true if the leader refuses it.
+ */
 type ClientFactory = (run: PairedRun, onServed: () => void) => (leader: NodeState) => boolean;
 
-/** Asks each leader at once. It asks again at the next tick if it is refused, or else after half a timeout. */
-function serve(run: PairedRun, start: number, createClient: ClientFactory): Measurement {
+/**
+ * Measures the time from `start` until a client is served. The client asks each new leader at once. It
+ * retries at the next tick after a refusal, and otherwise after half an election timeout.
+ */
+function measureRequest(run: PairedRun, start: number, createClient: ClientFactory): Measurement {
   const { electionTick } = run.rules;
   const deadline = start + maxWaitInTimeouts * electionTick;
   let servedAt = Infinity;
@@ -96,7 +113,10 @@ function serve(run: PairedRun, start: number, createClient: ClientFactory): Meas
 export const isRefused = (request: MemberStep | null): boolean =>
   request?.call!.result.error !== null;
 
-/** It names its requests as etcd's server does (model/cluster/requests/reads.ts), so that the model can repeat them. */
+/**
+ * A client that reads. It numbers its requests as etcd's server does (model/cluster/requests/reads.ts),
+ * because the model could not otherwise reproduce the run as a trace.
+ */
 const createReader: ClientFactory = (run, onServed) => {
   const counts = run.members.map(() => 0);
   const askedTerms = new Set<number>();
@@ -112,7 +132,10 @@ const createReader: ClientFactory = (run, onServed) => {
   };
 };
 
-/** Writes have no contents, so a write is the next entry that its leader appends. */
+/**
+ * A client that writes. Entries have no payload in the model, so we identify the write by its position:
+ * it is the next entry in the log of the leader that was asked.
+ */
 const createWriter: ClientFactory = (run, onServed) => {
   const asked: NodeState[] = [];
   run.onStep = ({ node: { id, commit, log } }) => {
@@ -122,7 +145,7 @@ const createWriter: ClientFactory = (run, onServed) => {
     if (asked.some((leader) => leader.id === id && isCommitted(leader))) onServed();
   };
   return (leader) => {
-    // The request is noted before the step, because a sole voter commits in that very step.
+    // Note the request before the step, because a single-voter cluster commits it in that very step.
     asked.push(leader);
     const hasRefused = isRefused(run.take({ kind: "propose", member: leader.id }));
     if (hasRefused) asked.pop();

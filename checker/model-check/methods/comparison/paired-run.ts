@@ -1,10 +1,11 @@
 /**
- * A timed run that has the same luck for a change and for its base (the method of common random numbers).
+ * A simulated run in which two variants get the same random timeouts and latencies. Statisticians call
+ * this the method of common random numbers.
  *
- * Suppose that a change deposes a leader in 1 run of 100. Among independent runs, that would drown in the luck
- * of the timeouts. So a random number is a hash of the run, the member and the time, and does not depend on how
- * many numbers came before it. Variants that act alike then differ by exactly 0, and a rare difference shows in
- * few runs.
+ * Suppose that a modified variant loses its leader in 1 run of 100. Among independent runs, the noise
+ * of the random timeouts would hide that. So we compute each random number as a hash of the seed, the
+ * member and the time, which does not depend on how many numbers were used before. Two variants that
+ * behave alike then differ by exactly 0, and a rare difference shows within few runs.
  */
 
 import { TimedRun } from "#checker/model-check/methods/timed-run.ts";
@@ -19,7 +20,10 @@ import type { NodeState } from "#model/raft/node.ts";
 /** What all runs of one variant in one cluster have in common. */
 export interface ComparedVariant {
   readonly cluster: ConcreteCluster;
-  /** Whether the change has no reads, so that no client asks it or its base for one. */
+  /**
+   * True if the modified variant does not support reads. Reads are then not measured for its base
+   * either.
+   */
   readonly omitsReads?: boolean | undefined;
   /** The mean latency of a link, in ticks. */
   readonly latency: number;
@@ -35,13 +39,16 @@ export class PanicError extends Error {
   }
 }
 
-/** Further messages between two ticks are lost, because a module may answer each with several. */
+/**
+ * Messages beyond this number are dropped. If a module replied to each message with several, the run
+ * would otherwise never reach the next tick.
+ */
 const maxMessagesBetweenTicks = 300;
 
 export class PairedRun extends TimedRun<MemberStep> {
   elections: readonly { readonly at: number; readonly winner: NodeId }[] = [];
   sentSnapshots = 0;
-  /** If this is set, it gets each step. */
+  /** Set this to an array to collect every step for a trace. */
   recorded: MemberStep[] | null = null;
   onStep: ((result: RaftStepResult) => void) | null = null;
   #sentSinceTick = 0;
@@ -62,8 +69,8 @@ export class PairedRun extends TimedRun<MemberStep> {
   }
 
   /**
-   * Returns a copy whose clock has moved by whole ticks, so that runs which have taken different times get the same
-   * luck again. It counts elections and snapshots anew.
+   * Returns a copy whose clock is set to `now`, and whose counts of elections and snapshots are reset.
+   * Random choices depend on the time, so this realigns two runs that took different times to boot.
    */
   copyAt(now: number): PairedRun {
     return this.#continueAt(now, this.seed);
@@ -76,7 +83,7 @@ export class PairedRun extends TimedRun<MemberStep> {
     return copy;
   }
 
-  /** Returns a number in [0, 1) that depends only on the run and the keys. */
+  /** Returns a number in [0, 1) that depends only on the seed and the arguments. */
   random(purpose: number, key = 0): number {
     return combineHash(combineHash(this.seed, purpose), key) / 2 ** 32;
   }

@@ -1,4 +1,10 @@
-/** Records one run of a case as a trace from the boot on. */
+/**
+ * Records one run of a benchmark case as a trace, so that the user can see why a variant was slower or
+ * panicked.
+ *
+ * The comparison keeps no steps, because that is slow. But its runs are deterministic, so we run the
+ * chosen one again with recording on, and then take the same steps in the model (../record-run.ts).
+ */
 
 import { attempt } from "es-toolkit";
 
@@ -20,14 +26,19 @@ import type { BenchmarkCase } from "./cases.ts";
 import type { Measure } from "./figures.ts";
 import { PanicError, type PairedRun } from "./paired-run.ts";
 
-/** The most steps to record, times the election timeout in ticks, since the model tries every timeout. */
+/**
+ * The limit on a run's steps times its election timeout in ticks. The model tries every possible
+ * timeout, so the cost of recording grows with both.
+ */
 const maxRecordingCost = 30_000;
 
 /**
- * Records the run in which something was measured, as a trace that claims no violation. Also returns the
- * number of the case's first step. Returns undefined if the run is too long.
+ * Records the run behind a measurement, from the boot on, as a trace that claims no violation.
  *
- * @param runner - It must record its runs.
+ * @param runner - Must have been created with `records`.
+ * @param number - The number of the run, as for `CaseRunner.runCase`.
+ * @returns The trace and the step at which the case's event begins, or undefined if the run is too
+ *   long.
  */
 export function recordMeasuredRun(
   runner: CaseRunner,
@@ -43,14 +54,15 @@ export function recordMeasuredRun(
 
   const firstStep = listTracedSteps(boot.run).length + 1;
   const leader = followed.machine.members[boot.membersByRole[0]! - 1]!.name;
-  // For example, the model's server repeats no read before etcd 3.4.20.
-  const isCut = followed.path.steps.length < followed.steps.length;
-  const reason = `the case begins at step ${firstStep}, when the cluster has booted and ${leader} leads${isCut ? "; the model cannot repeat the end of this run" : ""}`;
+  // The model may lack a step of the run. For example, our client retries a read, which etcd's server
+  // does not do before 3.4.20.
+  const isTruncated = followed.path.steps.length < followed.steps.length;
+  const reason = `the case begins at step ${firstStep}, when the cluster has booted and ${leader} leads${isTruncated ? "; the model cannot repeat the end of this run" : ""}`;
   const claim = { kind: "walk", property: baseComparison.name } as const;
   return { trace: toTrace(followed, { claim, reason }), firstStep };
 }
 
-/** Records a run that ends in a panic. Returns null if the model does not get there. */
+/** Records a run that ends in a panic. Returns null if the model cannot reproduce the panic. */
 export function recordPanic(
   runner: CaseRunner,
   benchmarkCase: BenchmarkCase,
@@ -63,7 +75,10 @@ export function recordPanic(
   return violation === undefined ? null : toTrace(followed, violation);
 }
 
-/** A trace has only the notices that have an effect (see failure-detector.ts). */
+/**
+ * Drops the failure detector's notices that had no effect, since a trace omits those
+ * (failure-detector.ts).
+ */
 const listTracedSteps = ({ recorded }: PairedRun): MemberStep[] =>
   recorded!.filter(({ action, call }) => action.kind !== "notice" || hasEffect(call!));
 

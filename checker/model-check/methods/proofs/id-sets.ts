@@ -1,6 +1,10 @@
 /**
- * Interns sets of small integers. Equal sets get the same ID, so operations on them can be cached
- * by ID.
+ * Interns sets of small integers: equal sets get the same ID.
+ *
+ * The proofs compute with the same few sets again and again, such as the set of messages in an inbox.
+ * With IDs, they can compare two sets with `===`, and cache a union by the IDs of its operands.
+ *
+ *     sets.of([2, 1]) === sets.union(sets.of([1]), sets.of([2])); // true
  */
 
 import { PairCache } from "#checker/core/explore/caches.ts";

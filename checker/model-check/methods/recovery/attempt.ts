@@ -1,11 +1,13 @@
 /**
- * Makes one random attempt to recover from a state, once faults have stopped.
+ * Runs a cluster without faults from a given state, and tests whether it recovers.
  *
- * The cluster must reach its *goals* in order (core/properties/recovery.ts): elect a leader, catch up,
- * commit a write, and so on. For example, a module forgets to resume a paused follower. The attempt
- * elects a leader, ticks for 16 election timeouts, and returns the goal "catchUp".
+ * To recover, the cluster must reach a list of *goals* in order (core/properties/recovery.ts): elect a
+ * leader, catch up, commit a write, and so on. For example, a module forgets to resume a paused
+ * follower. The attempt elects a leader, ticks for 16 election timeouts, and returns the goal "catchUp"
+ * as missed.
  *
- * A cluster may be merely unlucky, so a failed attempt is only a suspicion. trap-search.ts decides it.
+ * A correct cluster can also miss a goal, if its random timeouts keep splitting the vote. So a failed
+ * attempt proves nothing, and trap-search.ts has to examine the state.
  */
 
 import {
@@ -35,7 +37,9 @@ import { listMembers, RandomRun } from "./random-run.ts";
 /** How long a cluster may take for all goals, in election timeouts. */
 export const timeoutsPerAttempt = 16;
 
-/** A transfer is attempted separately, because a new leader would hide what is wrong with the old leader. */
+/**
+ * Leadership transfer gets a separate attempt, because a new leader would hide a bug of the old one.
+ */
 const usualGoals = recoveryGoals.filter((goal) => goal !== transferGoal);
 
 /** The cluster before one tick, and the first goal that it had not reached then. */
@@ -44,8 +48,8 @@ interface Observation {
   readonly goal: RecoveryGoal;
 }
 
-/** How an attempt has run out of time. */
-interface Miss {
+/** The goal that was still unmet when an attempt ran out of time. */
+interface MissedGoal {
   readonly goal: RecoveryGoal;
   /** Whether the attempt has asked for a membership change on the way. */
   readonly hasRequestedChange: boolean;
@@ -54,8 +58,8 @@ interface Miss {
 /**
  * Continues a run until it has reached all goals, or its time is up.
  *
- * @returns The goal that the cluster has missed without being exempt, or null if there is none. With a goal,
- *   `run` is left in the state that should be searched for a trap.
+ * @returns The goal that the cluster should have reached but did not, or null if there is none. If a
+ *   goal is returned, `run` is left in the state that should be searched for a recovery path.
  */
 export function attemptRecovery(run: RandomRun, goals = usualGoals): RecoveryGoal | null {
   const { quorum } = run.runner;
@@ -66,8 +70,9 @@ export function attemptRecovery(run: RandomRun, goals = usualGoals): RecoveryGoa
   const members = run.listMembers();
   if (isGoalRequired(miss.goal, members, quorum)) return miss.goal;
 
-  // The goal cannot be demanded of the final state, typically because no majority is running. That is an
-  // excuse if this attempt may have caused it. Otherwise, only the dead ends of etcd itself are excuses.
+  // The final state does not have to reach the goal, typically because no majority is running. We
+  // accept that if this attempt may have caused it, by a membership change or by stopping a member.
+  // Otherwise, we accept it only in the states from which etcd itself cannot recover.
   const hasIntervened = miss.hasRequestedChange || run.down.length > start.down.length;
   const isExempt = hasIntervened
     ? !mustRecover(members, quorum)
@@ -93,12 +98,13 @@ function selectApplicableGoals(run: RandomRun, goals: readonly RecoveryGoal[]): 
 }
 
 /**
- * Pursues the goals in their order, and then tries the reads again from the state before the first write.
+ * Pursues the goals in order, and then tries the reads again from the state before the first write.
  *
- * A write can cure what keeps a read waiting, such as a log that is compacted up to its end. A read sends
- * heartbeats, and so can cure what keeps a write waiting. So neither may always come first.
+ * Each kind of request can hide a bug in the other. A write can unblock a read, such as one that waits
+ * because the log is compacted up to its end. A read sends heartbeats, which can unblock a write. So we
+ * test each of them without the other before it.
  */
-function pursueInBothOrders(run: RandomRun, goals: readonly RecoveryGoal[]): Miss | null {
+function pursueInBothOrders(run: RandomRun, goals: readonly RecoveryGoal[]): MissedGoal | null {
   let beforeWrite: RandomRun | undefined;
   const miss = pursueGoals(run, goals, () => {
     beforeWrite ??= new RandomRun(run.runner, run.random, run.execution, run.down);
@@ -117,16 +123,18 @@ function pursueInBothOrders(run: RandomRun, goals: readonly RecoveryGoal[]): Mis
 }
 
 /**
- * Works on the first unmet goal, tick by tick. An earlier goal can come back, as when a leader is lost.
+ * Works on the first unmet goal, tick by tick. An earlier goal can become unmet again, as when the
+ * leader steps down.
  *
- * @param onWrite - Is called before each write.
- * @returns Null if all goals are reached, an invariant is violated, or the leader refuses every transfer.
+ * @param onWrite - Called before each write.
+ * @returns Null if all goals are reached, an invariant is violated, or the leader refuses every
+ *   transfer.
  */
 function pursueGoals(
   run: RandomRun,
   goals: readonly RecoveryGoal[],
   onWrite?: () => void,
-): Miss | null {
+): MissedGoal | null {
   const { rules, quorum } = run.runner;
   const allowedTicks = timeoutsPerAttempt * rules.electionTick;
   const openGoals = new Set(goals);
@@ -140,7 +148,8 @@ function pursueGoals(
     const members = run.listMembers();
     const goal = [...openGoals].find(({ isMet }) => !isMet?.(members, quorum, run.write));
     if (goal === undefined || run.execution.violated !== null) return null;
-    // A follower that already holds one of our reads may ignore the next, and that is no refusal.
+    // A variant need not serve reads at followers. We ask only before our first read, because a
+    // follower that still holds one may ignore the next, which would look like a refusal.
     const isFirstRead = goal === followerReadGoal && !past.some((each) => each.goal === goal);
     if (isFirstRead && followersRefuseReads(run, members)) {
       openGoals.delete(goal);
@@ -152,7 +161,8 @@ function pursueGoals(
       const secondHalf = past.slice(-allowedTicks / 2);
       if (!keepsPaceWithLeader(now, secondHalf, quorum))
         return { goal, hasRequestedChange: past.some((each) => each.goal.request === "change") };
-      // The goal counts as reached, but has used up the time of the later goals.
+      // The followers lag only because the log keeps growing, so the goal counts as reached. Finding
+      // that out took all the time, so the later goals get a new deadline.
       openGoals.delete(goal);
       deadline += allowedTicks;
     }
@@ -210,7 +220,10 @@ function keepsPaceWithLeader(
   return now.goal.isMet?.(withEarlierLeaderLog, quorum) === true;
 }
 
-/** Makes the goal's request, if it has one, and lets a tick pass. So a client retries on every tick. */
+/**
+ * Makes the goal's request, if it has one, and lets one tick pass. The client thus retries on every
+ * tick.
+ */
 function requestAndTick(
   run: RandomRun,
   { goal, members }: Observation,

@@ -1,12 +1,13 @@
 /**
- * Follows one run without faults until a follower that is far behind has caught up.
+ * Tests whether a follower that is far behind catches up, in one run without faults.
  *
- * In rejoin, a follower lacks 1,034 entries. A leader may cross that lag entry by entry, which is too much for an
- * exhaustive search, so the suite searches a lag of two entries. But a leader may also give up on a follower that
- * is more than 1,000 entries behind, and only the long lag shows that. One run is enough to tell the two apart.
+ * In the scenario `rejoin`, a follower lacks 1,034 entries. A leader may send those one by one, which
+ * is too much for an exhaustive search, so the default checks search a lag of only two entries. They
+ * would miss a leader that gives up on a follower more than 1,000 entries behind. One run with the full
+ * lag finds that bug.
  *
- * The run goes on for as long as the follower is offered something new. If it stalls, its state is a suspect like
- * those of trap-search.ts.
+ * The run continues for as long as the follower makes progress or is sent something new. If it stalls,
+ * we examine its state as in trap-search.ts.
  */
 
 import { maxBy, minBy } from "es-toolkit";
@@ -51,7 +52,10 @@ import {
 
 const goal = recoveryGoals.find(({ name }) => name === "catchUp")!;
 
-/** For each entry that the follower lacks: one timeout to go back over it, one to send it, and one to spare. */
+/**
+ * The time limit, in election timeouts per missing entry: one for the leader to probe back over the
+ * entry, one to send it, and one to spare.
+ */
 const timeoutsPerEntry = 3;
 
 export const catchUpRun: Method<RecoveryProperty | ClusterInvariant, CatchUpScope> = {
@@ -78,7 +82,7 @@ async function examineRun(
   const runner = new ScheduleRunner({ setup, draw: pickDraw(random) }, watcher.step, invariants);
 
   const run = new RandomRun(runner, random, runner.initial);
-  const ending = await runUntilCaughtUp(run, () => limits.poll(watcher.steps));
+  const runOutcome = await runUntilCaughtUp(run, () => limits.poll(watcher.steps));
 
   const failures = new FailureCollector({ ...options, properties: invariants, maxSteps: Infinity });
   failures.addIfViolated(run, watcher.steps);
@@ -89,9 +93,9 @@ async function examineRun(
   if (unconfirmed !== null) found.push(leaveUndecided(unconfirmed, { kind: "unconfirmedSample" }));
 
   if (properties.includes(eventuallyRecovers)) {
-    if (ending === "stalled")
+    if (runOutcome === "stalled")
       found.push(await examineSuspect({ run, goal }, options, steps, limits));
-    if (ending === "tooSlow") found.push(suspectEndlessRun(run));
+    if (runOutcome === "tooSlow") found.push(reportEndlessRun(run));
   }
 
   const stopReason = limits.findStopReason();
@@ -108,12 +112,13 @@ async function examineRun(
 }
 
 /** A run has "stopped" if it has violated an invariant, or reached a limit of the check. */
-type Ending = "caughtUp" | "stalled" | "tooSlow" | "stopped";
+type RunOutcome = "caughtUp" | "stalled" | "tooSlow" | "stopped";
 
-/** If the run stalls, it is left in the state in which that began. */
-async function runUntilCaughtUp(run: RandomRun, poll: () => Promise<unknown>): Promise<Ending> {
-  const { laggard, end, maxTimeouts } = measureLag(run.runner.initial);
-  // A leader may keep appending entries of its own, so the first end of its log is far enough.
+/** Runs until the follower has caught up. If it stalls, `run` is rewound to its last progress. */
+async function runUntilCaughtUp(run: RandomRun, poll: () => Promise<unknown>): Promise<RunOutcome> {
+  const { laggingFollower, end, maxTimeouts } = measureLag(run.runner.initial);
+  // A leader may keep appending entries of its own, so it is enough to commit the log that it began
+  // with.
   const hasCaughtUp = () =>
     goal.isMet!(run.listMembers(), run.runner.quorum) ||
     run.execution.nodes.every(({ commit }) => commit >= end);
@@ -127,7 +132,7 @@ async function runUntilCaughtUp(run: RandomRun, poll: () => Promise<unknown>): P
     if (hasCaughtUp()) return "caughtUp";
 
     const known = positions.size;
-    for (const position of listPositions(laggard, before, run.execution)) positions.add(position);
+    for (const position of listPositions(laggingFollower, before, run.execution)) positions.add(position);
     if (positions.size > known) lastProgress = { execution: run.execution, timeouts };
     if (timeouts - lastProgress.timeouts >= timeoutsPerAttempt) {
       run.execution = lastProgress.execution;
@@ -137,16 +142,20 @@ async function runUntilCaughtUp(run: RandomRun, poll: () => Promise<unknown>): P
   return "tooSlow";
 }
 
+/**
+ * Finds the member with the shortest log, the end of the longest log, and the time limit for that lag.
+ */
 function measureLag({ nodes }: ScheduleState) {
   const shortest = minBy(nodes, ({ log }) => lastIndex(log))!;
   const end = lastIndex(maxBy(nodes, ({ log }) => lastIndex(log))!.log);
   const maxTimeouts = timeoutsPerEntry * (end - lastIndex(shortest.log));
-  return { laggard: shortest.id, end, maxTimeouts };
+  return { laggingFollower: shortest.id, end, maxTimeouts };
 }
 
 /**
- * Names where a member's log ends, and the indexes that were sent to it between two states. The messages count
- * because its log stays as it is while the leader goes back, and a module may keep `next` anywhere.
+ * Lists the signs of a member's progress: its last index, its commit index, and the indexes sent to it
+ * between two states. We need the messages because the log does not change while the leader probes
+ * backwards. We cannot read the leader's `next` instead, since a module may store it anywhere.
  */
 function listPositions(member: number, before: ScheduleState, after: ScheduleState): string[] {
   const { log, commit } = after.nodes[member - 1]!;
@@ -157,28 +166,33 @@ function listPositions(member: number, before: ScheduleState, after: ScheduleSta
   return positions;
 }
 
+/**
+ * Decides whether a stalled run can still recover, and records a trace unless more time is all it
+ * needs.
+ */
 async function examineSuspect(
   suspect: Suspect,
   options: SamplingOptions,
   steps: VariantSteps,
   limits: Limits,
 ): Promise<Finding> {
-  const wayOut = prolongAttempt(suspect, steps, limits);
-  if (wayOut === "time" || wayOut === "stopped")
+  const recoveredBy = prolongAttempt(suspect, steps, limits);
+  if (recoveredBy === "time" || recoveredBy === "stopped")
     return leaveUndecided(
       eventuallyRecovers,
       explainIncompleteSample(limits.findStopReason(), false),
     );
-  if (wayOut === "luck" || searchWayOutOf(suspect.run, goal).outcome === "wayOut")
+  if (recoveredBy === "luck" || searchWayOutOf(suspect.run, goal).outcome === "wayOut")
     return await recordLuckyRecovery(suspect, options, steps, limits);
 
-  // If the search was too large, it may still succeed once shrinking has shortened the timeouts.
+  // We found no recovery path. Even if the search was too large, it may succeed once shrinking has
+  // shortened the timeouts.
   const trace = await shrinkAndRecord(suspect, options, steps, limits);
   if (trace === null) return await recordSuspicion(suspect, options, steps, limits);
   return claimViolation(eventuallyRecovers, trace);
 }
 
-const suspectEndlessRun = ({ runner }: RandomRun): Finding =>
+const reportEndlessRun = ({ runner }: RandomRun): Finding =>
   leaveUndecided(eventuallyRecovers, {
     kind: "undecidedTrap",
     members: runner.rules.members.length,

@@ -1,6 +1,9 @@
 /**
- * The last faults before an attempt to recover (attempt.ts). Each leads to a kind of state that random
- * executions seldom end in. For example, a bug may stay hidden until only a bare majority is running.
+ * Defines the last faults that are injected before an attempt to recover (attempt.ts).
+ *
+ * Some liveness bugs show only in states in which a random execution seldom ends. For example, a
+ * follower that never catches up goes unnoticed until the leader needs it for a majority. Each function
+ * here takes a run into one such state.
  */
 
 import { mustRecover } from "#checker/core/properties/must-recover.ts";
@@ -11,7 +14,9 @@ import { listOwnInputs } from "#model/cluster/requests/own-inputs.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import { listMembers, type RandomRun } from "./random-run.ts";
 
-/** Usually crashes as many members as it can while recovery can still be demanded, and otherwise none. */
+/**
+ * Crashes as many members as possible while the cluster must still recover. Sometimes it crashes none.
+ */
 export function crashMinority(run: RandomRun): void {
   const { random, runner } = run;
 
@@ -26,7 +31,10 @@ export function crashMinority(run: RandomRun): void {
   }
 }
 
-/** Lets all timeouts expire together, up to twice. That splits the vote, which a synchronous network cannot. */
+/**
+ * Lets all election timeouts expire together, up to twice, to split the vote. That never happens
+ * otherwise in these runs, because each election ends before the next member ticks.
+ */
 export function collideTimeouts(run: RandomRun): void {
   const lossPercent = run.random.pick([0, 0, lowChancePercent]);
   for (let rounds = run.random.drawInteger(3); rounds > 0; rounds -= 1) {
@@ -37,39 +45,46 @@ export function collideTimeouts(run: RandomRun): void {
   }
 }
 
-/** Lets the members that are down return, after up to two membership changes about them, and a compaction. */
+/**
+ * Brings back the members that are down. Before that, the others make up to two membership changes that
+ * concern them, and compact their logs.
+ */
 export function endOutage(run: RandomRun): void {
   for (let left = run.random.drawInteger(3); left > 0; left -= 1) run.requestChange(run.down);
   for (const { id } of run.listRunning()) run.apply({ kind: "compact", member: id, draw: 0 });
   run.down = [];
 }
 
-/** Lets the members that are down return, and two of the others campaign in one term. */
+/** Brings back the members that are down, and lets two of the others campaign in the same term. */
 export function startCompetingCampaigns(run: RandomRun): void {
-  const rivals = run.random.shuffle(run.listRunning()).slice(0, 2);
+  const candidates = run.random.shuffle(run.listRunning()).slice(0, 2);
   run.down = [];
 
-  // With PreVote, that needs a silence in which every lease expires.
+  // With PreVote, a member ignores candidates while it still hears from a leader. So we first let two
+  // timeouts pass, and drop all messages.
   for (const { id: member } of run.listRunning()) {
     for (let left = 2 * run.runner.rules.electionTick; left > 0; left -= 1)
       run.apply({ kind: "tick", member, draw: 0 });
   }
   run.loseAll();
 
-  for (const { id: member } of rivals)
+  for (const { id: member } of candidates)
     run.apply({ kind: "timeout", member, draw: run.drawTimeouts() });
-  // The loser usually misses its refusals, and so stays a candidate.
+  // Drop most of the rejections, so that the loser usually remains a candidate.
   run.deliverAll((message) => (isVote(message) && message.reject ? highChancePercent : 0));
 }
 
-/** Compacts the logs of the members that do not lead. A leader may then resend what they have dropped. */
+/** Compacts the followers' logs, so that a leader may resend entries which they no longer have. */
 export function compactFollowers(run: RandomRun): void {
   for (const { id: member, role } of run.listRunning()) {
     if (role !== "leader") run.apply({ kind: "compact", member, draw: 0 });
   }
 }
 
-/** Lets the cluster fall idle, and then restarts a member, or gives it one of the module's inputs. */
+/**
+ * Lets the cluster become idle, and then restarts a member or gives it one of the module's custom
+ * inputs.
+ */
 export function disturbIdleCluster(run: RandomRun): void {
   const { random, runner } = run;
   run.wait(1);

@@ -1,11 +1,12 @@
 /**
- * Generates small starts (small-starts.ts), and shrinks one that fails, both with fast-check.
+ * Generates small initial states (`SmallStart`), and shrinks one that fails, both with fast-check.
  *
- * Most starts are drawn at random. Those in which the leader has crashed during a membership change are
- * also listed one by one, because each bug there needs its own combination of who knows what. For example,
- * one survivor has applied the addition of the other, which has only appended it.
+ * Most are chosen at random. But those in which the leader crashed during a membership change are also
+ * enumerated, because each bug there needs one exact combination of what the survivors know. For
+ * example, one survivor has applied the addition of the other, which has only appended it.
  *
- * In the lists of choices below, a value is repeated to make it more likely, and shrinks toward the first.
+ * In the lists of choices below, a value is repeated to make it more likely. Shrinking moves toward the
+ * first value.
  */
 
 import * as fc from "fast-check";
@@ -14,35 +15,42 @@ import { countRunning, laterEvents, type SmallStart, type StartMember } from "./
 import { isReachable } from "./start-reachability.ts";
 
 /**
- * The starts to draw from: those without joint consensus, or those with it. "any" also has the values
- * that only listed starts use, so that any start can be shrunk.
+ * Which initial states to generate: those without joint consensus, or those with it. "any" also has the
+ * values that only the enumerated states use, so that every state can be shrunk.
  */
 type StartKind = "plain" | "joint" | "any";
 
 const minMembers = 2;
 const maxDrawnMembers = 5;
-/** A start that comes from a random execution (leader-watch.ts) may have more. */
+/**
+ * An initial state that is taken from a random execution (leader-watch.ts) can have up to this many
+ * members.
+ */
 const maxMembers = 7;
 
-/** Returns starts after which no fault or request occurs, of any small size unless one is given. */
+/**
+ * Returns `count` random initial states, with 2 to 5 members unless `size` is given. None has a later
+ * event.
+ */
 export function generateStarts(
   seed: number,
   count: number,
   kind: StartKind,
   size?: number,
 ): Promise<SmallStart[]> {
-  const starts = drawStart(size ?? minMembers, size ?? maxDrawnMembers, kind);
+  const starts = arbitraryStart(size ?? minMembers, size ?? maxDrawnMembers, kind);
   return fc.sample(fc.noBias(starts), { seed, numRuns: count });
 }
 
-/** Returns a start that still fails, but not if any one part of it is made simpler. */
+/** Simplifies a failing initial state until no single further simplification still fails. */
 export async function shrinkStart(
   failing: SmallStart,
   fails: (start: SmallStart) => Promise<boolean>,
 ): Promise<SmallStart> {
-  // A third running member would make the start look plainer, and its counterexample longer.
+  // Shrinking turns "down" into "up". A third running member would make the counterexample longer, so
+  // we reject that.
   const maxRunning = Math.max(2, countRunning(failing));
-  for (const { value } of drawStart(minMembers, maxMembers, "any").shrink(failing, undefined)) {
+  for (const { value } of arbitraryStart(minMembers, maxMembers, "any").shrink(failing, undefined)) {
     if (countRunning(value) <= maxRunning && (await fails(value))) return shrinkStart(value, fails);
   }
   return failing;
@@ -66,16 +74,16 @@ const plainLogs = [
 ] as const;
 const jointEffects = [null, null, "switch", "remove", "joinAsVoter", "joinAsLearner"] as const;
 
-/** Is true once in `odds` times. */
+/** Generates true with a probability of 1 in `odds`, and shrinks to false. */
 const oneIn = (odds: number) => fc.constantFrom(...Array<boolean>(odds - 1).fill(false), true);
 
-function drawStart(
+function arbitraryStart(
   minLength: number,
   maxLength: number,
   kind: StartKind,
 ): fc.Arbitrary<SmallStart> {
   const fields = fc.record({
-    members: fc.array(drawMember(kind), { minLength, maxLength }),
+    members: fc.array(arbitraryMember(kind), { minLength, maxLength }),
     winnerChoice: fc.nat(maxLength - 1),
     hasLeader: oneIn(3),
     change: fc.constantFrom(...changesByKind[kind]),
@@ -89,7 +97,7 @@ function drawStart(
   return fields.filter(isReachable);
 }
 
-const drawMember = (kind: StartKind): fc.Arbitrary<StartMember> =>
+const arbitraryMember = (kind: StartKind): fc.Arbitrary<StartMember> =>
   fc.record({
     wasNonVoter: oneIn(4),
     condition: fc.constantFrom("up", "up", "up", "down", "down", "restarted"),
@@ -116,7 +124,10 @@ const plainFields = {
   isSubjectFirst: false,
 };
 
-/** Lists the starts in which the leader is down, and two survivors are at any two stages of its last change. */
+/**
+ * Enumerates the initial states in which the leader is down, and each of two survivors is at any stage
+ * of its last membership change.
+ */
 export function listInterruptedChanges(): SmallStart[] {
   const survivors = lastEntryStages.map((log): StartMember => ({
     ...downVoter,
@@ -127,7 +138,10 @@ export function listInterruptedChanges(): SmallStart[] {
   return starts.filter(isReachable);
 }
 
-/** A voter was made a learner while it was cut off. It does not know that, and has campaigned ever since. */
+/**
+ * A voter was demoted to a learner while it was partitioned. It does not know, and has campaigned ever
+ * since.
+ */
 export const missedDemotion: SmallStart = {
   members: [
     { ...downVoter, condition: "up" },
@@ -139,15 +153,18 @@ export const missedDemotion: SmallStart = {
   ...plainFields,
 };
 
-/** The change promotes or adds survivor `b`, or removes the leader, or a fourth voter that is down. */
+/**
+ * Lists the changes for two survivors: promote or add `b`, remove the leader, or remove a fourth voter
+ * that is down.
+ */
 function listChangesAround(a: StartMember, b: StartMember): SmallStart[] {
   const isPending = [a, b].every(({ log }) => log === "upToEntry2" || log === "appended");
   const common = { ...plainFields, isPending };
-  const newcomer = { ...b, wasNonVoter: true };
-  // Rules that break ties by ID need the newcomer on either side of the other survivor.
+  const newMember = { ...b, wasNonVoter: true };
+  // A variant may break ties by ID, so we give the new member both a higher and a lower ID than `a`.
   const additions = (["promote", "join"] as const).flatMap((change): SmallStart[] => [
-    { ...common, change, members: [downVoter, a, newcomer] },
-    { ...common, change, members: [newcomer, downVoter, a], isSubjectFirst: true },
+    { ...common, change, members: [downVoter, a, newMember] },
+    { ...common, change, members: [newMember, downVoter, a], isSubjectFirst: true },
   ]);
   return [
     ...additions,

@@ -1,12 +1,15 @@
 /**
- * Finds out how the cluster that a rollout leaves behind differs from one that begins as a module's `init` says.
+ * Finds the custom state (`own`) that differs between an upgraded cluster and one that a module's
+ * `init` creates.
  *
- * Suppose that a module uses PreVote if a flag is on disk, and that only its `init` sets the flag. No upgrade writes
- * it, so the default check of that module is about a cluster that no rollout ever produces.
+ * Suppose that a module uses PreVote if a flag is on disk, and that only its `init` sets the flag. A
+ * rolling upgrade never writes the flag. So the default check of that module would test a cluster that
+ * no upgrade produces.
  *
- * One run upgrades every member, elects a new leader and commits a write. A field is a *leftover* if all members
- * have had one value in it ever since their upgrade, and `init` gives another. Any field that has changed is left
- * to `init`, because its value would not fit the state of another scenario.
+ * To detect that, we simulate one rolling upgrade: restart every member with the new version, the
+ * leader last, and then submit a write. A field is a *leftover* if all members have had the same value
+ * in it since their upgrade, and `init` gives another. We ignore a field whose value has changed,
+ * because no single value of it would fit other scenarios.
  */
 
 import { isEqual, omit, pickBy, sortBy } from "es-toolkit";
@@ -22,15 +25,18 @@ import type { RaftVariant } from "#model/cluster/variants/variants.ts";
 import type { NodeState, VariantModuleState } from "#model/raft/node.ts";
 import { RandomRun } from "./random-run.ts";
 
-/** The election timeouts after each restart, and after the write. A design may need some to notice the new version. */
+/**
+ * How many election timeouts to wait after each restart and the write. A module may need a few to
+ * notice the new version.
+ */
 const timeoutsPerStage = 16;
 
 /**
- * Returns the leftovers with their values, or null unless one of them is durable. Any restart loses the others,
- * so the plain check meets those too.
+ * Returns the leftover fields with their values, or null if none of them is durable. Any restart resets
+ * the volatile fields, so the default check already covers those.
  *
- * @param rollout - A healthy cluster of old members.
- * @param newVariant - It must be loaded, as must the rollout.
+ * @param rollout - A healthy cluster that runs the old version.
+ * @param newVariant - Its module must already be loaded, as must that of `rollout`.
  */
 export function findLeftovers(
   rollout: ModelSetup,
@@ -51,7 +57,10 @@ export function findLeftovers(
   return durable.some((field) => field in leftovers) ? leftovers : null;
 }
 
-/** Returns the `own` of the new members after each of their steps, and the cluster at the end. */
+/**
+ * Simulates the upgrade. Returns the custom state after each step of an upgraded member, and the final
+ * nodes.
+ */
 function runRollout(setup: ModelSetup) {
   const { unchecked } = loadVariantSteps(setup.variant);
   const upgraded: VariantModuleState[] = [];

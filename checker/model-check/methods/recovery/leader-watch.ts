@@ -1,9 +1,10 @@
 /**
- * Watches whether the leader of a cluster that has recovered lasts, when nothing disturbs it.
+ * Watches whether a cluster that has recovered keeps its leader when there are no faults.
  *
- * For example, a module counts a learner in its quorum check. After random faults and membership changes,
- * a learner is down, and every new leader steps down within a timeout. A random run cannot show that this
- * goes on forever. So the cluster is reduced to a small start, which start-search.ts searches for a livelock.
+ * For example, a module counts a learner in its quorum check. After random faults and membership
+ * changes, a learner is down, and every new leader steps down within a timeout. A random run cannot
+ * show that this goes on forever. So we reduce the cluster to a small initial state (small-starts.ts),
+ * from which start-search.ts searches exhaustively for a livelock.
  */
 
 import { difference, maxBy } from "es-toolkit";
@@ -25,8 +26,8 @@ import type { JointEffect, SmallStart, StartMember } from "./small-starts.ts";
 import { StartChecker } from "./start-checker.ts";
 
 /**
- * The periods for which a cluster is watched, in election timeouts. A correct change may lose a leader
- * now and then, as in a handover, so it is suspected only if it does so in every period.
+ * The periods for which a cluster is watched, in election timeouts. A correct variant may lose a leader
+ * now and then, as in a leadership transfer, so we search only if it loses one in every period.
  */
 const watchedPeriods = [4, 12, 12, 12, 12];
 
@@ -34,7 +35,10 @@ const watchedPeriods = [4, 12, 12, 12, 12];
 const maxSearchedClusters = 4;
 
 export class LeaderWatch {
-  /** What the searches have found: a livelock or, until there is one, the first suspicion. */
+  /**
+   * A livelock if one was found. Otherwise, a note on the first cluster that kept losing its leader, if
+   * any.
+   */
   finding: Finding | null = null;
   /** The number of watched steps in which the variant differed from its base. */
   differingSteps = 0;
@@ -54,9 +58,10 @@ export class LeaderWatch {
   ) {}
 
   /**
-   * Runs on from the end of a run, without changing that run or using its random numbers.
+   * Continues a copy of a run, and searches for a livelock if that keeps losing its leader. The
+   * original run and its random numbers are unaffected.
    *
-   * @returns The continuation if it violates an invariant.
+   * @returns The copy if it violates an invariant, and otherwise null.
    */
   async watch(recovered: RandomRun): Promise<RandomRun | null> {
     if (!this.#isWorthWatching(recovered)) return null;
@@ -66,10 +71,10 @@ export class LeaderWatch {
     const step = watchDifferences(this.steps, () => (this.differingSteps += 1));
     const countingRunner = new ScheduleRunner(runner.start, step, runner.properties);
     const run = new RandomRun(countingRunner, new Random(this.#watchedClusters), execution, down);
-    const isRestless = watchedPeriods.every((timeouts) => run.countLostLeaders(timeouts) > 0);
+    const keepsLosingLeader = watchedPeriods.every((timeouts) => run.countLostLeaders(timeouts) > 0);
 
     if (run.execution.violated !== null) return run;
-    if (isRestless) await this.#searchForLivelock(recovered);
+    if (keepsLosingLeader) await this.#searchForLivelock(recovered);
     return null;
   }
 
@@ -88,7 +93,7 @@ export class LeaderWatch {
       ...(recovered.isBeforeUpgrade && { needsNoUpgrade: true }),
     });
 
-    // A search with the shortest timeout is far smaller, and so is its counterexample.
+    // Try the shortest timeout first, since its state space and its counterexample are far smaller.
     const { variant, scenario } = origin.setup;
     const shortest = Math.min(
       ...this.electionTicks.filter((ticks) => ticks >= minStableElectionTick),
@@ -118,13 +123,16 @@ export class LeaderWatch {
   }
 }
 
-/** Keeps the membership of a cluster that has caught up, and who is down. A module's own state is lost. */
+/**
+ * Reduces a cluster that has caught up to its membership and who is down. A module's custom state is
+ * lost.
+ */
 function toSmallStart(run: RandomRun, minMembers = 2): SmallStart {
   const { runner, execution, down } = run;
   const leaders = run.listRunning().filter(({ role }) => role === "leader");
   const leader = maxBy(leaders, ({ term }) => term)!;
 
-  // A start describes joint consensus by the voters before it, and what the change does to each member.
+  // A `SmallStart` describes joint consensus by the old voters, and the change's effect on each member.
   const membership = membershipOf(leader, runner.rules);
   const oldVoters = (membership.outgoing ?? membership).voters;
   const findJointEffect = (id: NodeId): JointEffect | null => {
@@ -134,7 +142,8 @@ function toSmallStart(run: RandomRun, minMembers = 2): SmallStart {
     return wasVoter && !staysAsLearner ? "remove" : "switch";
   };
 
-  // Where a start needs more members than the cluster has left, the removed ones become learners that are down.
+  // If fewer than `minMembers` are left in the configuration, add removed members as learners that are
+  // down.
   const ids = listVotersAndLearners(membership);
   const outsiders = difference(runner.rules.members, ids);
   const padding = outsiders.slice(0, Math.max(0, minMembers - ids.length));
@@ -148,7 +157,7 @@ function toSmallStart(run: RandomRun, minMembers = 2): SmallStart {
 
   return {
     members,
-    // The winner is chosen among the voters that are up to date, which a member that is down seldom is.
+    // `winnerChoice` counts only the voters that are up to date, which a member that is down seldom is.
     winnerChoice: oldVoters.filter((id) => id < leader.id && !down.includes(id)).length,
     hasLeader: true,
     change: ids.some((id) => findJointEffect(id) !== null) ? "enterJoint" : null,

@@ -1,8 +1,10 @@
 /**
- * The method that searches for a livelock from generated initial states (start-search.ts).
+ * Defines the method that searches for a livelock from generated initial states. start-search.ts does
+ * the work.
  *
- * A change may keep its leader in the scenario that was asked for, and yet lose it again and again with,
- * for example, one learner and one voter down. leader-watch.ts is the other way to find such a state.
+ * A variant may keep its leader in the scenario that the user asked for, and yet lose it again and
+ * again in another, such as one with a learner and a voter down. leader-watch.ts also finds such
+ * states, by random runs.
  */
 
 import { uniq } from "es-toolkit";
@@ -19,7 +21,10 @@ import { StartChecker } from "./start-checker.ts";
 /** With a shorter election timeout, etcd itself can lose its leader on a healthy network. */
 export const minStableElectionTick = 3;
 
-/** Most commands never need fast-check, so the file that imports it is loaded on demand. */
+/**
+ * Imports the search on demand, so that commands which do not need fast-check do not pay for loading
+ * it.
+ */
 export const loadStartSearch = () => import("./start-search.ts");
 
 export const defineStartSearch = (

@@ -1,13 +1,13 @@
 /**
- * Continues an execution at random on a synchronous network: the members tick in a random order, and
- * every message arrives before the next tick. This is how a cluster runs once faults have stopped.
+ * Continues an execution without faults, to see whether the cluster recovers. The members tick in a
+ * random order, and every message arrives before the next tick.
  *
  * For example, this lets five election timeouts pass while member 3 is down:
  *
  *     const run = new RandomRun(runner, random, execution, [3]);
  *     run.wait(5);
  *
- * A run stands still once it has violated one of the runner's invariants.
+ * Once a run has violated one of the runner's invariants, it ignores all further actions.
  */
 
 import { anyWrite, recordWriteStep } from "#checker/core/properties/client-write.ts";
@@ -30,13 +30,19 @@ import type { Message } from "#model/raft/message.ts";
 import type { NodeState, Role, SingleChange } from "#model/raft/node.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
 
-/** The limit on deliveries between two ticks, for messages that would circulate without end. */
+/**
+ * The most deliveries between two ticks. Without a limit, members that reply to each other forever
+ * would hang the run.
+ */
 const maxDeliveries = 300;
 
-/** The longest period of an exchange that is recognized as a repetition before that limit. */
+/**
+ * To detect such an endless exchange early, we remember every 16th delivery, and see whether it occurs
+ * again.
+ */
 const deliveriesPerComparison = 16;
 
-/** Returns the members at the end of an execution, if those in `down` then crash. */
+/** Returns the members at the end of an execution, with those in `down` marked as crashed. */
 export const listMembers = ({ members }: ScheduleState, down: readonly NodeId[]): Member[] =>
   members.map((member) =>
     down.includes(member.node.id) ? copyMember(member, { up: false }) : member,
@@ -47,7 +53,10 @@ export class RandomRun {
   readonly #inFlight: Message[] = [];
   /** The writes that clients have submitted. Once one is committed, only that is kept. */
   #writes: readonly WriteHistory[] = [];
-  /** If it is set, this member always draws the shortest timeout, and all others the longest. */
+  /**
+   * If set, this member always gets the shortest election timeout and all others the longest, which
+   * helps it to win.
+   */
   luckyMember: NodeId | undefined;
 
   /**
@@ -76,7 +85,7 @@ export class RandomRun {
     return this.#writes[0];
   }
 
-  /** Whether this is a rollout in which no member has been upgraded. */
+  /** True during a rolling upgrade in which every member still runs the old version. */
   get isBeforeUpgrade(): boolean {
     return this.execution.nodes.every((node) => mayUpgrade(node, this.runner.rules));
   }
@@ -90,7 +99,7 @@ export class RandomRun {
     for (let left = timeouts * this.runner.rules.electionTick; left > 0; left -= 1) this.tickAll();
   }
 
-  /** Waits likewise, and counts the ticks in which a leader loses its place. */
+  /** Like {@link wait}, but returns the number of ticks in which a leader stepped down. */
   countLostLeaders(timeouts: number): number {
     const stillLeads = ({ id, term }: NodeState): boolean => {
       const now = this.execution.members[id - 1]!.node;
@@ -111,11 +120,16 @@ export class RandomRun {
       this.apply({ kind: "resumeApply", member: id, draw: 0 });
   }
 
-  /** Gives each running member one tick, after what its server does by itself. */
+  /**
+   * Gives each running member one tick. Before it, the member's server acts, for example to report a
+   * snapshot's result.
+   */
   tickAll(): void {
     for (const { id: member } of this.random.shuffle(this.listRunning())) {
       for (const action of listActionsBeforeTick(this.listMembers(), member, this.runner.rules)) {
-        // The members in `down` crash only at the end of a trace. Until then, a notice about them is a fault.
+        // A notice is a failure detector's report that a peer is down. In the trace, the members in
+        // `down` crash only at the end, so a notice about them before that must be recorded as an
+        // injected input.
         const kind = action.kind === "notice" ? "input" : action.kind;
         this.apply({ ...action, kind, draw: this.drawTimeouts() } as ScheduleAction);
       }
@@ -124,7 +138,7 @@ export class RandomRun {
     }
   }
 
-  /** Submits a write or a read to every running member that has a role. */
+  /** Submits a write or a read to every running member in the given role. */
   submit(kind: "propose" | "read", role: Role): void {
     for (const node of this.listRunning()) {
       if (node.role === role) this.apply({ kind, member: node.id, draw: this.drawTimeouts() });
@@ -154,7 +168,8 @@ export class RandomRun {
       const message = this.#inFlight.shift()!;
       if (this.down.includes(message.to) || this.random.chance(getLossPercent(message))) continue;
 
-      // If the same message returns to an unchanged member, the exchange may never end, so it is lost.
+      // If the same message reaches an unchanged member again, the exchange may never end, so we drop
+      // it.
       const delivery = [message, this.execution.members[message.to - 1]!.node];
       if (isJsonEqual(delivery, remembered)) continue;
       if (i % deliveriesPerComparison === 0) remembered = delivery;
@@ -172,12 +187,12 @@ export class RandomRun {
     return this.#inFlight.length > 0;
   }
 
-  /** Takes an action, unless the runner does not allow it now. */
+  /** Takes an action, or does nothing if it is not enabled. */
   apply(action: ScheduleAction): void {
     if (this.execution.violated !== null) return;
-    const next = this.runner.extend(this.execution, this.#withLuck(action));
+    const next = this.runner.extend(this.execution, this.#withBiasedTimeouts(action));
     if (next === null) return;
-    this.#followWrites(action, next);
+    this.#trackWrites(action, next);
     this.execution = next;
     this.#inFlight.push(...next.lastSent);
   }
@@ -187,13 +202,14 @@ export class RandomRun {
     return this.random.drawInteger(this.runner.rules.electionTick ** maxDraws);
   }
 
-  #withLuck(action: ScheduleAction): ScheduleAction {
+  #withBiasedTimeouts(action: ScheduleAction): ScheduleAction {
     if (this.luckyMember === undefined) return action;
     const longest = this.runner.rules.electionTick ** maxDraws - 1;
     return { ...action, draw: action.member === this.luckyMember ? 0 : longest };
   }
 
-  #followWrites({ kind, member }: ScheduleAction, next: ScheduleState): void {
+  /** Updates the progress of the submitted writes after a step, until one of them is committed. */
+  #trackWrites({ kind, member }: ScheduleAction, next: ScheduleState): void {
     const { write } = this;
     const isSubmission = kind === "propose";
     if (write === undefined && !isSubmission) return;

@@ -21,7 +21,10 @@ const attemptsPerExecution = 4;
 export class RarityFilter {
   readonly #timesTaken = new Map<string, number>();
 
-  /** Selects the runs whose shapes it has selected least often. Of runs with one shape, it takes the last. */
+  /**
+   * Selects the runs whose shapes have been selected least often so far. Of several with one shape, it
+   * takes the last.
+   */
   takeRarest(runs: readonly RandomRun[]): RandomRun[] {
     const count = (shape: string): number => this.#timesTaken.get(shape) ?? 0;
     const runsByShape = new Map(runs.map((run) => [describeShape(run), run]));
@@ -46,7 +49,7 @@ function describeShape(run: RandomRun): string {
     return [
       node.role === "leader",
       isPromotable(node, run.runner.rules),
-      // A campaign makes up for one term, so a lag of two is another case.
+      // One campaign closes a gap of one term, so we distinguish a gap of two or more.
       measureLag(({ term }) => term, 2),
       measureLag(({ log }) => lastTerm(log), 1),
       measureLag(({ log }) => lastIndex(log), 1),
@@ -61,8 +64,8 @@ function describeShape(run: RandomRun): string {
 }
 
 /**
- * Tests whether a leader will send entries that their receiver has committed, and so may compact. That is
- * how the trap begins that etcd fixed in commit 8e6b989. No shape shows it.
+ * Tests whether a leader is about to resend entries that their receiver has committed, and so may
+ * compact. That begins the liveness bug which etcd fixed in commit 8e6b989. Shapes do not capture it.
  */
 export const resendsCommittedEntries = ({ nodes }: ScheduleState): boolean =>
   nodes.some(({ id: leader, term, progress }) =>

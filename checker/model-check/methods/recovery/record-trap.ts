@@ -1,6 +1,10 @@
 /**
- * Records the trace of a random execution that ends in a trap. The trace has three parts: the way into the
- * trap, the step "stopFaults", and some steps that show how the cluster then fails to recover.
+ * Records the trace of an execution that ends in a *trap*: a state from which the cluster cannot
+ * recover, even without further faults.
+ *
+ * The trace has three parts: the path into the trap, the step "stopFaults", and some steps that show
+ * the failure. For example, the leader keeps sending heartbeats to a lagging follower, but never an
+ * append.
  */
 
 import { describeTrap, searchWayOut } from "#checker/core/exhaustive/progress/trap.ts";
@@ -20,12 +24,14 @@ import { findDeclaredQuorum } from "#model/cluster/variants/variant-modules.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { recordTrace } from "#traces/format/record.ts";
 
-/** The limit on the steps that illustrate a trap, in which messages may circulate without end. */
+/** Limits the steps that illustrate a trap, since messages may circulate there without end. */
 const maxStepsInTrap = 200;
 
 /**
- * @param timeouts - The election timeout that each member has drawn when faults stop, in ticks.
- * @returns null unless the path ends in a trap.
+ * Confirms by an exhaustive search that a run ends in a trap for `goal`, and records it.
+ *
+ * @param timeouts - Each member's randomized election timeout when the faults stop, in ticks.
+ * @returns Null if the final state is not a trap.
  */
 export function recordTrap(
   { setup, machine: faultyMachine, path, steps: calls }: FollowedRun,
@@ -50,7 +56,9 @@ export function recordTrap(
   return markDifferences(trace, [...calls, ...laterCalls], variantSteps);
 }
 
-/** Extends a path from a trap without faults, for the longest election timeout. */
+/**
+ * Appends fault-free steps for two election timeouts, which is as long as any randomized timer can run.
+ */
 function illustrateTrap(path: Path, setup: ModelSetup, goal: RecoveryGoal): void {
   const running = path.state.localStates.filter(({ up }) => up);
   for (const { node } of running) {
@@ -61,7 +69,8 @@ function illustrateTrap(path: Path, setup: ModelSetup, goal: RecoveryGoal): void
   const ticksPerTimeout = setup.scenario.electionTick * running.length;
   let ticksLeft = 2 * ticksPerTimeout;
   while (path.steps.length < maxStepsInTrap) {
-    // etcd itself refuses requests during a transfer, so such a refusal would not show the trap.
+    // etcd itself refuses requests during a leadership transfer, so a refusal then would not show the
+    // trap. Hold the request back until the transfer has had time to expire.
     const awaitsTransfer = ticksLeft > ticksPerTimeout - running.length && hasTransfer(path);
     const next = chooseNextStep(path, setup, awaitsTransfer ? null : goal);
     if (next === undefined) return;
@@ -76,7 +85,7 @@ function illustrateTrap(path: Path, setup: ModelSetup, goal: RecoveryGoal): void
 const hasTransfer = ({ state }: Path): boolean =>
   state.localStates.some(({ up, node }) => up && node.leadTransferee !== 0);
 
-/** Empties the network first, then makes the goal's request if it can, and only then lets time pass. */
+/** Prefers a delivery, then the goal's request, and only then a tick. */
 function chooseNextStep(
   path: Path,
   setup: ModelSetup,

@@ -1,18 +1,19 @@
 /**
- * Defines a *small start*: an initial state of a few members, described by a handful of choices. For
+ * Defines `SmallStart`: the initial state of a small cluster, described by a handful of choices. For
  * example: three voters, of which one is down and one lags, and the removal of the first is pending.
  *
- * Arbitrary terms and logs would give states that Raft cannot reach. So all starts share one history:
- *
+ * Arbitrary terms and logs would give states that Raft cannot reach, and thus false alarms. So all
+ * these states share one history:
  * 1. In term 1, every member commits entry 1.
  * 2. A voter, the *winner*, is elected in term 2, and commits entry 2.
  * 3. The winner appends entry 3, which is a write or a membership change.
  *
- * A start says what entry 3 is, and how much of this history each member has seen. A variant may never
- * reach such a state by itself, but it meets one when it is rolled out to a running cluster.
+ * A `SmallStart` says what entry 3 is, and how much of this history each member has seen. A variant may
+ * never reach such a state by itself, but it can inherit one when a running cluster is upgraded to it.
  *
- * The types are flat so that draw-starts.ts can draw and shrink each field by itself. start-reachability.ts
- * rejects the contradictory combinations, and start-scenario.ts turns a start into a scenario.
+ * The types are flat so that draw-starts.ts can generate and shrink each field independently.
+ * start-reachability.ts rejects contradictory combinations, and start-scenario.ts builds a scenario
+ * from the rest.
  */
 
 export interface SmallStart {
@@ -26,25 +27,32 @@ export interface SmallStart {
   readonly change: SingleChangeKind | JointChangeKind | null;
   /** Whether entry 3 is not yet committed. */
   readonly isPending: boolean;
-  /** For a single change: whether its subject is the first member. Otherwise it is the last. */
+  /**
+   * For a change of one member: true if that is the first in `members`, and false if it is the last.
+   */
   readonly isSubjectFirst: boolean;
   /** For a joint change: whether joint consensus should end by itself. */
   readonly autoLeave: boolean;
 
   /** Whether each member has compacted the entries that it has applied. */
   readonly isCompacted: boolean;
+  /** Whether the leader sends at most one entry in each append. */
   readonly oneEntryPerAppend: boolean;
-  /** An event that may happen once after the start. Some livelocks begin only after such an event. */
+  /** An event that may happen once during the search. Some livelocks begin only after one. */
   readonly event: (typeof laterEvents)[number] | null;
 }
 
 /**
- * Concerns one member, its *subject*. "promote" makes a learner a voter, and "join" adds a new voter. "demote"
- * makes a voter a learner. A server without that request gets there by removing the voter and adding it again.
+ * A change of one member, its *subject*. "promote" makes a learner a voter, "join" adds a new voter,
+ * and "demote" makes a voter a learner. A server without demotion gets there by removing the voter and
+ * adding it again.
  */
 type SingleChangeKind = "remove" | "promote" | "join" | "demote";
 
-/** Concerns each member with a `jointEffect`. With "leaveJoint", entry 1 has entered joint consensus. */
+/**
+ * A change of each member that has a `jointEffect`. With "leaveJoint", entry 1 has entered joint
+ * consensus.
+ */
 type JointChangeKind = "enterJoint" | "leaveJoint";
 
 /** Each event is named by the budget that allows it. */
@@ -61,9 +69,9 @@ export interface StartMember {
   readonly wasNonVoter: boolean;
   readonly condition: "up" | "down" | "restarted";
   readonly log: StartLog;
-  /** Whether the member has campaigned in vain, so that its term is higher than the winner's. */
+  /** Whether the member has campaigned and lost, so that its term is higher than the winner's. */
   readonly hasHigherTerm: boolean;
-  /** Null if the joint change leaves the member alone. Ignored if the start has no joint change. */
+  /** Null if the joint change does not affect the member. Ignored if there is no joint change. */
   readonly jointEffect: JointEffect | null;
 }
 

@@ -1,10 +1,12 @@
 /**
- * Checks a variant exhaustively from one small start (small-starts.ts) at a time, on a synchronous network.
+ * Checks a variant exhaustively from one small initial state (`SmallStart`) at a time, with zero
+ * message delay.
  *
  *     const checker = new StartChecker(request, [eventuallyStableLeader], limits);
  *     await checker.check(start); // for example, { outcome: "violated", violation }
  *
- * start-search.ts chooses the starts. It meets many of them again while it shrinks, so results are cached.
+ * start-search.ts chooses the initial states. Shrinking tries many of them more than once, so results
+ * are cached.
  */
 
 import { sumBy } from "es-toolkit";
@@ -38,20 +40,26 @@ import { hasUninformedVoter, type SmallStart } from "./small-starts.ts";
 import { toScenario } from "./start-scenario.ts";
 import { isLarge } from "./start-trials.ts";
 
-/** The state limit of a search, per square of the election timeout. Two running members need half of it. */
+/**
+ * A search may visit this many states times the square of the election timeout. Two running members
+ * need about half of that.
+ */
 const maxStatesPerTickSquared = 160;
-/** A rollout multiplies that limit for two running members, since each of them may be old or new. */
+/**
+ * In a rolling upgrade, each of two running members may be old or new, so the limit is multiplied by
+ * this.
+ */
 const versionsOfTwo = 4;
 
 const searchConfig = overrideSearchConfig(defaultSearchConfig, { delay: "sync" });
 
-/** What all starts have in common. */
+/** The settings that all searches of one checker share. */
 interface StartRequest extends Pick<ProgressOptions, "writeInvariants"> {
   /** The variant must have a base. */
   readonly variant: ModelSetup["variant"];
   /** Supplies only the length of a tick and of the election timeout. */
   readonly scenario: ModelSetup["scenario"];
-  /** The only size that a start may have, if the user has chosen one. */
+  /** The number of members, if the user has fixed it. Initial states of other sizes are skipped. */
   readonly members?: number | undefined;
 }
 
@@ -59,7 +67,7 @@ type StartResult =
   | { readonly outcome: "holds" }
   | { readonly outcome: "violated"; readonly violation: Violated }
   | { readonly outcome: "undecided"; readonly findings: readonly Finding[] }
-  /** The user or the module has ruled the start out, or no cluster has to recover from it. */
+  /** The user or the module has excluded the state, or no cluster is required to recover from it. */
   | { readonly outcome: "outOfScope" }
   /** A limit of the whole check was reached before the search could begin. */
   | { readonly outcome: "notSearched" };
@@ -84,10 +92,11 @@ export class StartChecker {
   }
 
   /**
-   * Searches from a start, unless its result is known.
+   * Searches from an initial state, or returns its cached result.
    *
-   * @param properties - Narrows a new search, for shrinking. The cache has one result per start, so a known
-   *   result may be about other properties, and no wider check may follow a narrow one.
+   * @param properties - Restricts a new search to these properties, which speeds up shrinking. The
+   *   cache ignores this argument. So a cached result may be about other properties, and a restricted
+   *   check must not be followed by a wider one.
    */
   async check(start: SmallStart, properties = this.properties): Promise<StartResult> {
     const key = this.toKey(start);
@@ -109,7 +118,10 @@ export class StartChecker {
     return findings.filter(isViolated);
   }
 
-  /** Tests that a start is among those that the user has asked about, and that it must recover. */
+  /**
+   * Tests whether an initial state is one that the user asked about, and one from which a cluster must
+   * recover.
+   */
   isInScope(start: SmallStart): boolean {
     const { members = start.members.length } = this.request;
     if (start.members.length !== members) return false;
@@ -119,16 +131,16 @@ export class StartChecker {
 
   toSetup(start: SmallStart): ModelSetup {
     const { variant, scenario } = this.request;
-    const mixtures = variant.rollout && ({ upgrades: "atAnyTime" } as const);
-    return { variant, scenario: { ...toScenario(start, scenario), ...mixtures }, searchConfig };
+    const upgradeTiming = variant.rollout && ({ upgrades: "atAnyTime" } as const);
+    return { variant, scenario: { ...toScenario(start, scenario), ...upgradeTiming }, searchConfig };
   }
 
-  /** Two starts have the same key if they describe the same cluster. */
+  /** Returns a cache key, which is equal for any two descriptions of the same cluster. */
   toKey(start: SmallStart): string {
     return JSON.stringify(this.toSetup(start).scenario);
   }
 
-  /** Searches from one start, first for a violation of an invariant and then for a livelock. */
+  /** Searches first for a violation of an invariant, and then for a livelock. */
   async #decide(start: SmallStart, properties: readonly Property[]): Promise<StartResult> {
     const setup = this.toSetup(start);
     if (!this.isInScope(start) || !isStartAllowed(setup) || !canBuildInitialState(setup))
@@ -139,7 +151,7 @@ export class StartChecker {
     if (unsafe !== undefined) return { outcome: "violated", violation: unsafe };
 
     // With three running members, a breadth-first search may hit its limit before it closes a cycle.
-    // Following single executions gets deep enough.
+    // The search with fixed timeouts has far fewer branches, and gets deep enough.
     if (isLarge(start) && properties.some(({ kind }) => kind === "progress")) {
       const lassos = await this.#search(faultFreeLassoSearch, start, [eventuallyStableLeader]);
       if (lassos.length > 0) return toStartResult(lassos);
@@ -174,8 +186,8 @@ function toStartResult(findings: readonly Finding[]): StartResult {
 }
 
 /**
- * Tests whether recovery can be demanded from a start: a quorum runs, and the cluster is in no dead
- * end that etcd has too. That must remain so after the event that the start still allows.
+ * Tests whether a cluster is required to recover from an initial state. A quorum must be running, and
+ * the state must not be one in which etcd itself is stuck. Both must still be true after `start.event`.
  */
 function mustRecoverFrom(start: SmallStart, setup: ModelSetup): boolean {
   const { event, change } = start;
@@ -192,6 +204,7 @@ function mustRecoverFrom(start: SmallStart, setup: ModelSetup): boolean {
   if (!mustRecover(members, quorum)) return false;
   if (event !== "restarts" && event !== "reconfigurations") return true;
 
-  // These events may cost any member: one that crashes need not restart, and a removed one stops.
+  // These events can take away any one member: a crashed member need not restart, and a removed one
+  // stops.
   return members.every((lost, i) => mustRecover(members.with(i, { ...lost, up: false }), quorum));
 }

@@ -1,9 +1,12 @@
 /**
- * Rejects the small starts that Raft cannot reach. small-starts.ts defines the history behind every start:
- * the *winner* is elected in term 2, and appends entry 3, which is a write or a membership change.
+ * Rejects the generated initial states (`SmallStart`) that Raft cannot reach.
  *
- * The fields of a start are drawn independently, so they may contradict each other. For example, entry 3
- * may be committed although only one of three voters has it. A failure from there would be a false alarm.
+ * Their fields are chosen independently, so they may contradict each other. For example, an entry may
+ * be marked as committed although only one of three voters has it. A failure from such a state would be
+ * a false alarm.
+ *
+ * All these states share one history (small-starts.ts): a voter, the *winner*, is elected in term 2,
+ * commits entry 2, and appends entry 3, which is a write or a membership change.
  */
 
 import { quorumSize } from "#model/raft/quorum.ts";
@@ -20,7 +23,7 @@ import {
   type VoterSets,
 } from "./small-starts.ts";
 
-/** Tests whether Raft can reach a start, and whether a majority is running in it. */
+/** Tests whether Raft can reach an initial state, and whether a majority is running in it. */
 export function isReachable(start: SmallStart): boolean {
   return (
     isWinnerPossible(start) &&
@@ -31,6 +34,7 @@ export function isReachable(start: SmallStart): boolean {
   );
 }
 
+/** Some voter must have won term 2. If it still leads, nothing may have ended its leadership. */
 function isWinnerPossible(start: SmallStart): boolean {
   const winner = findWinner(start);
   if (winner === undefined) return false;
@@ -51,7 +55,10 @@ function hasMajorities(start: SmallStart): boolean {
   return isMajorityRunning && wasWinnerElected && isCommitJustified;
 }
 
-/** A sole voter commits each entry at once, and wins each election. Other clusters pass this test. */
+/**
+ * A single voter commits each entry at once and wins each election, so it leaves no uncommitted entry
+ * or lost election behind.
+ */
 function isSoleVoterConsistent(start: SmallStart): boolean {
   const voters = listVoterSets(start).before.flat();
   const voterCount = start.members.filter((member) => voters.includes(member)).length;
@@ -66,7 +73,8 @@ function isSoleVoterConsistent(start: SmallStart): boolean {
 function isMemberPossible(member: StartMember, start: SmallStart): boolean {
   // Only a voter can campaign.
   if (member.hasHigherTerm && member.wasNonVoter) return false;
-  // The model tells "committed" from "applied" only for a membership change, and a restart applies it.
+  // The model distinguishes "committed" from "applied" only for a membership change. The member must
+  // not have restarted, because a restart applies the change.
   if (member.log === "committed") return hasCommittedChange(start) && member.condition === "up";
   return true;
 }
@@ -81,7 +89,8 @@ function isChangePossible(start: SmallStart): boolean {
     case "demote":
       return !subject.wasNonVoter && !hasEntry3(subject);
     case "join":
-      // A newcomer has a log only if the leader has applied its addition, and so has begun to send to it.
+      // A new member has a log only once the leader has applied its addition, and has begun to
+      // replicate to it.
       return subject.wasNonVoter && !start.isPending;
     case "remove": {
       // A member stops once it applies its own removal. The winner would be the first to do so.

@@ -1,8 +1,10 @@
 /**
- * Turns a small start into a scenario that the searches can run, and into words for the user.
+ * Converts a generated initial state (`SmallStart`) to a scenario that the searches can run, and to a
+ * description such as "3 voters (1 down) and a pending removal".
  *
- * All starts share one history (small-starts.ts), which explains the numbers here. Entry 1 is of term 1. The
- * *winner* of term 2 has appended entry 2, and then entry 3, which is a write or a membership change.
+ * The terms and indexes here come from the history that all these states share (small-starts.ts). Entry
+ * 1 is of term 1. The *winner* of term 2 has appended entry 2, and then entry 3, which is a write or a
+ * membership change.
  */
 
 import { compact, difference } from "es-toolkit";
@@ -25,10 +27,13 @@ import {
 
 const names = [..."abcdefg"];
 
-/** The term of a member that has campaigned in vain since term 2. */
+/** The term of a member that has campaigned and lost since term 2. */
 const higherTerm = 4;
 
-/** The same if it has missed its demotion. In a trial, the others would overtake a small lead by luck. */
+/**
+ * The term of such a member if it has missed its demotion. In a trial run, the others would overtake a
+ * small lead by chance, which would hide the problem.
+ */
 const farHigherTerm = 20;
 
 const singleChanges = {
@@ -38,12 +43,15 @@ const singleChanges = {
   demote: "addLearner",
 } as const;
 
-/** Takes the length of a tick and of the election timeout from another scenario. */
+/**
+ * Builds the scenario for an initial state. The second argument supplies only the tick length and the
+ * election timeout.
+ */
 export function toScenario(start: SmallStart, { tickMs, electionTick }: Scenario): Scenario {
   const { members, event, oneEntryPerAppend } = start;
   const ids = members.map((_, i) => asNodeId(i + 1));
   const voters = ids.filter((_, i) => !members[i]!.wasNonVoter);
-  const newcomers = ids.filter((_, i) =>
+  const newMembers = ids.filter((_, i) =>
     start.change === "join"
       ? i === findSubject(start)
       : isJoint(start) && isJointNewcomer(members[i]!),
@@ -66,7 +74,7 @@ export function toScenario(start: SmallStart, { tickMs, electionTick }: Scenario
     oneEntryPerAppend,
     cluster,
     ...(voters.length < ids.length && { voters }),
-    ...(newcomers.length > 0 && { learners: difference(ids, [...voters, ...newcomers]) }),
+    ...(newMembers.length > 0 && { learners: difference(ids, [...voters, ...newMembers]) }),
   };
 }
 
@@ -85,7 +93,10 @@ function describeChange(start: SmallStart): ConfChange | undefined {
   return { kind: "enterJoint", changes, autoLeave };
 }
 
-/** Returns a member's log as runs of entries with one term, and its commit index. */
+/**
+ * Returns a member's commit index and its log. The log is run-length encoded: each element covers
+ * entries of one term.
+ */
 function describeLog(
   start: SmallStart,
   member: StartMember,
@@ -103,7 +114,8 @@ function describeLog(
     case "upToEntry1":
       return { log: [entry1], commit: 1 };
     case "conflicting": {
-      // Entry 1 needs a run of its own only if it carries a change.
+      // A membership change belongs to the last entry of an element, so entry 1 needs its own if it
+      // carries one.
       const upToEntry4 = { term: 1, last: 4 };
       return { log: isLeaving ? [entry1, upToEntry4] : [upToEntry4], commit: 1 };
     }

@@ -1,14 +1,13 @@
 /**
  * Searches for a livelock, or a violation of a module's own invariants, from many initial states.
  *
- * A variant can pass its scenario and still fail elsewhere, for example if the leader crashes when
- * only one survivor knows that a membership change is committed. A *start* is such an initial state
- * of a small cluster (small-starts.ts). There are too many to search them all, so the steps are:
- *
- * 1. Generate starts, and drop those from which etcd itself need not recover.
- * 2. Rank them by a *trial*, which is a cheap random run from each (start-trials.ts).
- * 3. Search all executions from the most promising starts, until a budget is spent (start-checker.ts).
- * 4. Shrink the first start that fails to its simplest form.
+ * A variant can pass its scenario and still fail elsewhere, for example if the leader crashes when only
+ * one survivor knows that a membership change is committed. small-starts.ts describes such initial
+ * states, which the code calls `start`. There are too many to search from all of them, so we choose:
+ * 1. Generate initial states, and drop those from which etcd itself need not recover.
+ * 2. Rank them by a cheap random trial run from each (start-trials.ts).
+ * 3. Search exhaustively from the most promising ones, until a budget is spent (start-checker.ts).
+ * 4. Shrink the first one that fails to its simplest form.
  */
 
 import { compact, uniqBy } from "es-toolkit";
@@ -50,26 +49,30 @@ import { isReachable } from "./start-reachability.ts";
 import { summarizeStart } from "./start-scenario.ts";
 import { rankStarts, runTrial, selectWithinBudget, type TriedStart } from "./start-trials.ts";
 
-/** The number of starts that are drawn at an effort of 1. As many again are drawn with joint consensus. */
-const usualStarts = 300;
+/**
+ * The number of random initial states at an effort of 1. If the variant has joint consensus, it gets as
+ * many again.
+ */
+const baseStartCount = 300;
 
-/** The number of election timeouts that a cluster gets to settle before a livelock is suspected. */
+/** We suspect a livelock if a cluster is still unstable after this many election timeouts. */
 const timeoutsBeforeSuspicion = 50;
 
-/** The trace of such a cluster has only the beginning of its run. */
+/** The trace of such a cluster is cut off after this many actions. */
 const maxRecordedActions = 80;
 
 /**
- * Searches generated starts up to the first violation.
+ * Searches from generated initial states, and stops at the first violation.
  *
- * @returns That violation, if any, and at most one finding that says why a start may hide a livelock.
- * @throws NoStartError if the module allows none of the starts.
+ * @returns That violation, if any, and at most one finding that says why a livelock may have been
+ *   missed.
+ * @throws NoStartError if the module allows none of the initial states.
  */
 export async function searchGeneratedStarts(
   checker: StartChecker,
   { seed, effort, part }: StartsScope,
 ): Promise<readonly Finding[]> {
-  const drawn = await drawStartsInScope(checker, seed, Math.ceil(effort * usualStarts));
+  const drawn = await drawStartsInScope(checker, seed, Math.ceil(effort * baseStartCount));
   const allowed = drawn.filter((start) => isStartAllowed(checker.toSetup(start)));
   if (allowed.length === 0 && drawn.length > 0) throw new NoStartError();
 
@@ -79,7 +82,10 @@ export async function searchGeneratedStarts(
   return await searchInOrder(checker, promising, seed);
 }
 
-/** Searches from one given start: as it is, without its leader, and with each event that may follow. */
+/**
+ * Searches from an initial state and its variations: without its leader, and with each event that may
+ * follow.
+ */
 export async function searchAroundStart(
   checker: StartChecker,
   given: SmallStart,
@@ -111,7 +117,7 @@ async function drawStartsInScope(
   return distinct.filter((start) => checker.isInScope(start));
 }
 
-/** Gives each start a trial, until a limit is reached. Skips the starts that the module cannot run in. */
+/** Makes a trial run from each initial state that the module can run in, until a limit is reached. */
 function runTrials(
   checker: StartChecker,
   starts: readonly SmallStart[],
@@ -132,15 +138,15 @@ function runTrials(
 }
 
 /**
- * Checks starts until one fails. An undecided start is usually just too large, and is passed over. It is
- * reported only if its search could not have seen a livelock, or if its cluster never settles.
+ * Checks initial states until one fails. An undecided search is usually just too large, and is ignored.
+ * We report it only if it could not have detected a livelock, or if its cluster never becomes stable.
  */
 async function searchInOrder(
   checker: StartChecker,
   starts: readonly SmallStart[],
   seed: number,
 ): Promise<Finding[]> {
-  let firstBlind: Finding | undefined;
+  let firstBlindToLivelock: Finding | undefined;
   let firstUnsettled: Finding | undefined;
   for (const start of starts) {
     const result = await checker.check(start);
@@ -149,16 +155,17 @@ async function searchInOrder(
       return compact([violation, firstUnsettled]);
     }
     if (result.outcome === "undecided") {
-      firstBlind ??= result.findings.find((each) => hasReason(each, "blindToLivelock"));
+      firstBlindToLivelock ??= result.findings.find((each) => hasReason(each, "blindToLivelock"));
       firstUnsettled ??= reportIfUnsettled(checker, start, seed);
     }
   }
-  return compact([firstBlind ?? firstUnsettled]);
+  return compact([firstBlindToLivelock ?? firstUnsettled]);
 }
 
 /**
- * Reports a start whose cluster does not settle even in a long trial. Otherwise a variant whose messages
- * circulate without end would pass, because its search looks like one that is merely too large.
+ * Reports an initial state whose cluster is still unstable after a long trial run. Otherwise, a variant
+ * whose messages circulate without end would pass, because its search looks like one that is merely too
+ * large.
  */
 function reportIfUnsettled(
   checker: StartChecker,
@@ -188,7 +195,10 @@ function reportIfUnsettled(
   return { ...leaveUndecided(property, doubt), trace };
 }
 
-/** A random run keeps to no bound on delays or on the order of messages, so its model must not have one. */
+/**
+ * Replays the first actions of a run in the model. The model gets an unrestricted network, because a
+ * random run does not respect any bound on the delay or order of messages.
+ */
 function followBeginning({ runner, execution, down }: RandomRun, steps: VariantSteps): FollowedRun {
   const { setup } = runner.start;
   const anyNetwork = overrideSearchConfig(setup.searchConfig, { delay: "async", order: "any" });
@@ -199,13 +209,16 @@ function followBeginning({ runner, execution, down }: RandomRun, steps: VariantS
   return followSchedule({ runner: unbounded, execution: beginning, down }, steps.checked);
 }
 
-/** Returns the violation from the simplest form of a failing start, with a description of that start. */
+/**
+ * Shrinks a failing initial state. Returns the violation from the simplest one, with its description.
+ */
 async function shrinkViolation(
   checker: StartChecker,
   failing: SmallStart,
   original: Violated,
 ): Promise<Violated> {
-  // A simpler start may instead violate a premise of the property, as a commit presupposes a stable leader.
+  // A simpler state may violate a prerequisite of the property instead, which also counts. For example,
+  // a commit requires a stable leader.
   const properties = withPrerequisites([original.property]);
 
   let violation = original;

@@ -1,10 +1,13 @@
 /**
- * Decides which of many starts (small-starts.ts) deserve an exhaustive search.
+ * Decides which of many generated initial states (`SmallStart`) deserve an exhaustive search.
  *
- * Each start first gets a *trial*: a random run, which costs about a hundredth of a search. It shows
- * whether the cluster settles, and in which kinds of step the variant differs from its base. For example,
- * a module changes only how a leader treats learners. Its trials differ from the base only in the starts
- * that have a learner. Those form groups of their own, and so get their share of the searches.
+ * Each first gets a *trial*: a random run that costs about a hundredth of a search. It shows whether
+ * the cluster becomes stable, and in which kinds of step the variant differs from its base, the release
+ * that it modifies.
+ *
+ * For example, a module changes only how a leader treats learners. Its trials differ from the base only
+ * where there is a learner. We group the states by such differences and search from each group in turn,
+ * so those with a learner get their share of the budget.
  */
 
 import { difference, sortBy } from "es-toolkit";
@@ -23,29 +26,37 @@ import { countRunning, isJoint, type SmallStart } from "./small-starts.ts";
 interface Trial {
   /** The kinds of step in which the variant differed from its base, sorted. */
   readonly differences: readonly string[];
-  /** Whether the cluster failed to settle, or seemed to violate an invariant. */
+  /** True if the cluster did not become stable, or seemed to violate an invariant. */
   readonly isTroubled: boolean;
-  /** The run in which it did so. */
+  /** The run that went wrong, if `isTroubled` is true. */
   readonly troubledRun?: RandomRun;
 }
 
 export type TriedStart = Trial & { readonly start: SmallStart };
 
-/** A check can search the most promising starts early ("first"), and the others later ("rest"). */
+/** A check can search the most promising states early ("first"), and the others later ("rest"). */
 export type Part = "first" | "rest";
 
-/** The cost of all searches at an effort of 1, and of those in the first part. A small start costs 1. */
-const usualBudget = 36;
+/** The budgets at an effort of 1, for all searches and for the first part. A small search costs 1. */
+const totalBudget = 36;
 const firstPartBudget = 2;
 
-/** A third running member multiplies the states, so such a start takes the place of several. */
+/**
+ * A third running member multiplies the state space, so such a search costs as much as several small
+ * ones.
+ */
 export const isLarge = (start: SmallStart): boolean => countRunning(start) > 2;
 const estimateCost = (start: SmallStart): number => (isLarge(start) ? 4 : 1);
 
 /** The number of election timeouts for which a trial watches the cluster. */
 const timeoutsPerTrial = 6;
 
-/** @param waitTimeouts - The number of election timeouts that pass before the cluster is watched. */
+/**
+ * Makes a trial run from the initial state of `setup`.
+ *
+ * @param waitTimeouts - The number of election timeouts that pass before we begin to count lost
+ *   leaders.
+ */
 export function runTrial(
   setup: ModelSetup,
   steps: VariantSteps,
@@ -72,10 +83,10 @@ function findTroubledRun(
   waitTimeouts: number,
 ): RandomRun | undefined {
   const startRun = () => new RandomRun(runner, random, runner.initial, listDown(runner));
-  for (const upgraded of listMixtures(runner, random)) {
-    // One slow run can be bad luck, so it takes two.
+  for (const upgraded of listUpgradedSets(runner, random)) {
+    // One run can be slow by chance, so we require two in a row to fail.
     const runs = [startRun(), startRun()];
-    if (!runs.some((run) => settles(run, upgraded, waitTimeouts))) return runs[0];
+    if (!runs.some((run) => becomesStable(run, upgraded, waitTimeouts))) return runs[0];
   }
   return undefined;
 }
@@ -83,8 +94,11 @@ function findTroubledRun(
 const listDown = ({ rules, start }: ScheduleRunner): NodeId[] =>
   rules.members.filter((id) => start.setup.scenario.cluster![id - 1]!.condition === "down");
 
-/** Lists whom a trial of a rollout upgrades: either of two running members in turn, or else a random subset. */
-function listMixtures(runner: ScheduleRunner, random: Random): NodeId[][] {
+/**
+ * Lists the sets of members to upgrade, one for each trial of a rolling upgrade. With two running
+ * members, we try each alone, and otherwise one random subset.
+ */
+function listUpgradedSets(runner: ScheduleRunner, random: Random): NodeId[][] {
   if (runner.start.setup.scenario.upgrades === undefined) return [[]];
   const running = difference(runner.rules.members, listDown(runner));
   return running.length === 2
@@ -92,7 +106,11 @@ function listMixtures(runner: ScheduleRunner, random: Random): NodeId[][] {
     : [running.filter(() => random.drawInteger(2) === 0)];
 }
 
-function settles(run: RandomRun, upgraded: readonly NodeId[], waitTimeouts: number): boolean {
+/**
+ * Upgrades the given members, and tests whether the cluster then catches up, and loses at most one
+ * leader.
+ */
+function becomesStable(run: RandomRun, upgraded: readonly NodeId[], waitTimeouts: number): boolean {
   const { runner } = run;
   const { scenario } = runner.start.setup;
   for (const member of upgraded)
@@ -103,20 +121,22 @@ function settles(run: RandomRun, upgraded: readonly NodeId[], waitTimeouts: numb
   run.resumeApplying();
   run.wait(waitTimeouts);
 
-  const isCalm = run.countLostLeaders(timeoutsPerTrial) <= 1 && run.execution.violated === null;
-  return isCalm && isCaughtUp(run.listMembers(), runner.quorum);
+  const isStable = run.countLostLeaders(timeoutsPerTrial) <= 1 && run.execution.violated === null;
+  return isStable && isCaughtUp(run.listMembers(), runner.quorum);
 }
 
 /**
- * Orders starts, the most promising first. Those with similar trials form a group, and the groups
- * take turns, so that the budget is spread over the ways in which the variant differs from its base.
+ * Orders the initial states, the most promising first. Those with similar trials form a group, and the
+ * groups take turns. That spreads the budget over all the ways in which the variant differs from its
+ * base.
  */
 export function rankStarts(trials: readonly TriedStart[]): SmallStart[] {
-  // A large start is worth its cost only if the variant made a difference in its trial.
+  // A large search is worth its cost only if the variant differed from its base in the trial.
   const worthwhile = trials.filter(
     ({ start, differences }) => !isLarge(start) || differences.length > 0,
   );
-  // With many members, all starts are large, and the search must not come to nothing.
+  // In a large cluster, that filter may leave nothing. We then keep all states, so that some are
+  // searched.
   const smallestFirst = sortBy(worthwhile.length > 0 ? worthwhile : trials, [
     ({ start }) => (isLarge(start) ? countRunning(start) : 0),
   ]);
@@ -124,8 +144,8 @@ export function rankStarts(trials: readonly TriedStart[]): SmallStart[] {
     JSON.stringify([isTroubled, isJoint(start), differences]),
   );
 
-  // The starts of a troubled group get the turns 0, 1, 2, …. In the other groups, a start waits in
-  // proportion to its cost: small ones get the turns 1, 2, 3, …, and large ones 4, 8, 12, ….
+  // The states of a group with failed trials get the turns 0, 1, 2, …. In other groups, a state waits
+  // in proportion to its cost: small ones get the turns 1, 2, 3, …, and large ones 4, 8, 12, ….
   const turns = [...groups.values()].flatMap((group) =>
     group.map(({ start, isTroubled }, i) => ({
       start,
@@ -135,7 +155,10 @@ export function rankStarts(trials: readonly TriedStart[]): SmallStart[] {
   return sortBy(turns, ["turn"]).map(({ start }) => start);
 }
 
-/** Takes starts until the budget is spent, and returns those of one part, or by default of both. */
+/**
+ * Takes initial states in order until the budget is spent. Returns those of `part`, or by default all
+ * of them.
+ */
 export function selectWithinBudget(
   ranked: readonly SmallStart[],
   effort: number,
@@ -145,7 +168,7 @@ export function selectWithinBudget(
   let spent = 0;
   for (const start of ranked) {
     if (spent < effort * firstPartBudget) parts.first.push(start);
-    else if (spent < effort * usualBudget) parts.rest.push(start);
+    else if (spent < effort * totalBudget) parts.rest.push(start);
     spent += estimateCost(start);
   }
   return part === undefined ? [...parts.first, ...parts.rest] : parts[part];

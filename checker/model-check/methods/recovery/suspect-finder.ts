@@ -1,6 +1,7 @@
 /**
- * Finds the states that trap-search.ts should examine. It runs random executions with faults, stops the
- * faults in a few of their states, and attempts to recover from each (attempt.ts).
+ * Finds states from which a cluster may be unable to recover, for trap-search.ts to examine. It runs
+ * random executions with faults, stops the faults in a few of their states, and attempts to recover
+ * from each (attempt.ts).
  *
  * For example, an execution leaves a follower waiting for a snapshot that was lost. If the follower has
  * still not caught up at the end of the attempt, that state is a *suspect* for the goal "catchUp".
@@ -38,14 +39,15 @@ import { isReadyForTransfer, type Suspect } from "./suspects.ts";
 const maxMovesAfterResuming = 3;
 
 export class SuspectFinder {
-  /** Decides what happens once faults stop. The executions before that use the random numbers of their source. */
+  /** The random numbers for the attempts. The executions with faults use those of `source`. */
   readonly #random: Random;
   readonly #rarity = new RarityFilter();
   readonly #suspects: Suspect[] = [];
 
   /**
-   * @param failures - Gets the violations of invariants.
-   * @param leaderWatch - Gets the clusters that have recovered, if the problem asks for a stable leader.
+   * @param failures - Collects the violations of invariants.
+   * @param leaderWatch - Tests whether a recovered cluster keeps its leader. Null if that property is
+   *   not checked.
    */
   constructor(
     private readonly source: ExecutionSource,
@@ -69,7 +71,7 @@ export class SuspectFinder {
     for (const run of rarest) await this.#tryRecovery(run);
     this.#tryCompaction(runner, states);
 
-    // By now, most of the rarest runs have recovered.
+    // The attempts above have advanced these runs, so most of them are healthy clusters by now.
     this.#tryTransfer(rarest);
     if (this.#mayFallSilent()) for (const run of rarest) this.#tryWakingUp(run);
     return this.#suspects.splice(0);
@@ -87,7 +89,7 @@ export class SuspectFinder {
     return { runner: nemesis.runner, states: [first, ...takeModelMoves(nemesis, moves)] };
   }
 
-  /** The usual attempt. If it succeeds, it is sometimes followed by another disturbance and attempt. */
+  /** Attempts to recover. If that succeeds, it sometimes injects another fault and attempts again. */
   async #tryRecovery(run: RandomRun): Promise<void> {
     if (this.failures.hasViolation) return;
     collideTimeouts(run);
@@ -98,7 +100,8 @@ export class SuspectFinder {
       endOutage(run);
       missedGoal = attemptRecovery(run);
     }
-    // With a shorter timeout, another election soon undoes whatever a contested one leaves behind.
+    // With a very short timeout, the next election would soon erase the effects of the competing
+    // campaigns.
     const keepsLeaders = run.runner.rules.electionTick >= minStableElectionTick;
     if (missedGoal === null && keepsLeaders && this.#random.chance(lowChancePercent)) {
       startCompetingCampaigns(run);
@@ -109,7 +112,10 @@ export class SuspectFinder {
     if (missedGoal !== null) this.#suspects.push({ run, goal: missedGoal });
   }
 
-  /** Lets a follower compact what its leader will resend. `RarityFilter` cannot see this rare case. */
+  /**
+   * Lets a follower compact entries that its leader will resend. `RarityFilter` would not select this
+   * rare case.
+   */
   #tryCompaction(runner: ScheduleRunner, states: readonly ScheduleState[]): void {
     const state = states.findLast(resendsCommittedEntries);
     if (state === undefined || this.failures.hasViolation) return;
@@ -128,13 +134,18 @@ export class SuspectFinder {
     this.#attempt(run, [transferGoal]);
   }
 
-  /** A design with messages or inputs of its own may stop its heartbeats when idle, which etcd never does. */
+  /**
+   * Tests whether the variant may stop its heartbeats when idle. etcd never does, but a module with
+   * custom messages or inputs might.
+   */
   #mayFallSilent(): boolean {
     const module = findModule(this.source.request.setup.variant.rules);
     return module?.messages !== undefined || module?.inputs !== undefined;
   }
 
-  /** Lets a cluster that has recovered fall idle, and disturbs it then. */
+  /**
+   * Lets a recovered cluster become idle, and tests whether it wakes up after a restart or an input.
+   */
   #tryWakingUp(recovered: RandomRun): void {
     const { runner, execution, down } = recovered;
     if (this.failures.hasViolation || !isCaughtUp(recovered.listMembers(), runner.quorum)) return;
@@ -144,12 +155,15 @@ export class SuspectFinder {
     this.#attempt(run);
   }
 
-  /** Returns a generator for an attempt that must not use up the random numbers of the usual ones. */
+  /**
+   * Returns a separate generator, so that an extra attempt does not change the random numbers of the
+   * main ones.
+   */
   #createSeparateRandom(): Random {
     return new Random(this.source.watcher.steps);
   }
 
-  /** Makes one attempt, and keeps whatever it finds. */
+  /** Makes one attempt, and records a violated invariant or a missed goal. */
   #attempt(run: RandomRun, goals?: RecoveryGoal[]): void {
     const missedGoal = attemptRecovery(run, goals);
     this.#collectViolation(run);

@@ -1,7 +1,10 @@
 /**
- * Follows up on a *suspect*: a state from which a random attempt has failed to reach a goal (see
- * trap-search.ts). For example, no leader was elected in 16 timeouts. That is either bad luck, which a
- * search or a longer attempt shows, or a trap, for which the user needs a short trace.
+ * Examines a *suspect*: a state from which a random attempt to recover has missed a goal (see
+ * trap-search.ts). For example, no leader was elected in 16 election timeouts.
+ *
+ * The random timeouts may just have been unfavorable, in which case a longer attempt or an exhaustive
+ * search finds a recovery path. Otherwise the state is a *trap*, from which no execution recovers. We
+ * then shrink the execution that led there, and record it for the user.
  */
 
 import { searchWayOut } from "#checker/core/exhaustive/progress/trap.ts";
@@ -36,39 +39,53 @@ export interface Suspect {
   readonly goal: RecoveryGoal;
 }
 
-/** The further election timeouts that a suspect gets, unless a search shows that it is trapped. */
-const maxProlongation = 256;
-/** The same for each attempt in which one member has all the luck. It gains a term in about three timeouts. */
-const maxLuckyProlongation = 64;
-/** With seven members, a prolongation for every candidate of shrinking would take minutes. */
-const maxShrinkingProlongations = 100;
+/**
+ * How many more election timeouts a suspect gets to recover, unless a search shows that it is a trap.
+ */
+const maxExtraTimeouts = 256;
+/**
+ * The limit for an attempt whose timeouts all favor one member. That member gains a term in about three
+ * timeouts.
+ */
+const maxBiasedTimeouts = 64;
+/** With seven members, a long attempt for every candidate of shrinking would take minutes. */
+const maxLongAttemptsWhileShrinking = 100;
 
-/** The size of a search grows with the combinations of the running members' timers. */
+/**
+ * Estimates the size of a suspect's search, as the number of combinations of the running members'
+ * timers.
+ */
 export const estimateStates = ({ run: { runner, down } }: Suspect): number =>
   (2 * runner.rules.electionTick) ** (runner.rules.members.length - down.length);
 
+/** Searches exhaustively for a path to `goal` from the end of an execution. */
 export const searchWayOutOf = ({ runner, execution, down }: FailingExecution, goal: RecoveryGoal) =>
   searchWayOut(runner.start.setup, listMembers(execution, down), goal);
 
-/** What it has taken to reach a goal. "stopped" means that a limit of the check has ended the attempts. */
-type WayOut = "time" | "luck" | "none" | "stopped";
+/**
+ * What it took to reach a goal: more "time", or timeouts that favor one member ("luck"). "none" means
+ * that neither helped, and "stopped" that a limit of the check ended the attempts.
+ */
+type RecoveredBy = "time" | "luck" | "none" | "stopped";
 
 /**
- * Gives a suspect more time, and then lets each member in turn have all the luck.
+ * Gives a suspect more time. If that does not help, it biases the timeouts in favor of each member in
+ * turn.
  *
- * Any way out refutes a trap, however unlikely it is. For example, without PreVote a member must overtake the
- * term of a voter that campaigns on its own. With fair timeouts, that race can last for any length of time.
+ * Any recovery path shows that the state is not a trap, however unlikely the path is. For example,
+ * without PreVote, a member may have to overtake the term of a voter that keeps campaigning. With
+ * unbiased timeouts, that race can last for any length of time.
  */
 export function prolongAttempt(
   { run, goal }: Suspect,
   steps: VariantSteps,
   limits: Limits,
-): WayOut {
+): RecoveredBy {
   const runner = new ScheduleRunner(run.runner.start, steps.unchecked, []);
   for (const luckyMember of [undefined, ...run.listRunning().map(({ id }) => id)]) {
     const longer = new RandomRun(runner, run.random, run.execution, run.down);
     longer.luckyMember = luckyMember;
-    const maxTimeouts = luckyMember === undefined ? maxProlongation : maxLuckyProlongation;
+    const maxTimeouts = luckyMember === undefined ? maxExtraTimeouts : maxBiasedTimeouts;
     for (let timeouts = 0; timeouts < maxTimeouts; timeouts += timeoutsPerAttempt) {
       if (limits.isReached()) return "stopped";
       longer.execution = abandonReads(longer.execution);
@@ -79,26 +96,30 @@ export function prolongAttempt(
   return "none";
 }
 
-/** Returns the reason for doubt about a suspect that more time has not helped. */
-const suspectTrap = ({ run, goal }: Suspect) =>
+/** Returns the reason for an UNKNOWN verdict about a suspect that more time has not helped. */
+const describeUndecidedTrap = ({ run, goal }: Suspect) =>
   ({
     kind: "undecidedTrap",
     members: run.runner.rules.members.length,
     task: goal.task,
-    timeouts: maxProlongation,
+    timeouts: maxExtraTimeouts,
     ...(run.isBeforeUpgrade && { needsNoUpgrade: true }),
   }) as const;
 
 /**
- * Lets clients give up on their pending reads, as they do when faults stop, since older servers never
- * repeat a lost request. That is no action, so the execution can no longer be recorded.
+ * Lets the clients give up their pending reads, as they do when faults stop. Older servers never retry
+ * a lost read, so it would stay pending forever. The model has no such action, so the result cannot be
+ * recorded as a trace.
  */
 function abandonReads(execution: ScheduleState): ScheduleState {
   const { members, clients, clocks, history, lastTaken, length } = execution;
   return new ScheduleState(members.map(abandonRead), clients, clocks, history, lastTaken, length);
 }
 
-/** Shortens the way into a trap, and records it. Returns null if no trace ends in a trap. */
+/**
+ * Shrinks the execution that leads into a trap, and records it. Returns null if the trap cannot be
+ * confirmed.
+ */
 export async function shrinkAndRecord(
   { run, goal }: Suspect,
   options: SamplingOptions,
@@ -108,8 +129,8 @@ export async function shrinkAndRecord(
   const runner = new ScheduleRunner(run.runner.start, variantSteps.unchecked, []);
   const original = { runner, execution: run.execution, down: run.down };
 
-  // A failed attempt first stands in for the search, which costs far more. If shrinking has lost the
-  // trap that way, it starts again and searches every candidate.
+  // We first shrink with a cheap test, a failed random attempt. If the result is no longer a trap, we
+  // start again and search every candidate exhaustively.
   const seemsStuck = (failure: FailingExecution): boolean => failsAgain(failure, goal, run.random);
   const isStuck = (failure: FailingExecution): boolean =>
     seemsStuck(failure) && searchWayOutOf(failure, goal).outcome === "trap";
@@ -130,8 +151,8 @@ export async function shrinkAndRecord(
 }
 
 /**
- * Shortens the way into a suspect from which neither time nor luck has found a way out. The result is such
- * a suspect too. No search has shown it to be a trap, so its trace claims nothing.
+ * Reports a suspect for which no recovery path was found, with a shrunk execution that leads there. No
+ * search has shown that it is a trap, so the verdict is UNKNOWN, and the trace claims no violation.
  */
 export async function recordSuspicion(
   suspect: Suspect,
@@ -139,13 +160,14 @@ export async function recordSuspicion(
   variantSteps: VariantSteps,
   limits: Limits,
 ): Promise<Finding> {
-  const { doubt, trace } = await recordWayIn(suspect, ["none"], options, variantSteps, limits);
+  const { doubt, trace } = await recordPathToSuspect(suspect, ["none"], options, variantSteps, limits);
   return { ...leaveUndecided(eventuallyRecovers, doubt), trace };
 }
 
 /**
- * Shortens the way into a suspect that has a way out, but which more time has not helped. That violates nothing,
- * so the finding allows a PASS. Its note and its trace let the user judge whether so long an outage matters.
+ * Reports a suspect that can recover, but only with unlikely timeouts. That violates no property, so
+ * the finding allows a PASS. Its note and its trace let the user judge whether so long an outage
+ * matters.
  */
 export async function recordLuckyRecovery(
   suspect: Suspect,
@@ -153,15 +175,20 @@ export async function recordLuckyRecovery(
   variantSteps: VariantSteps,
   limits: Limits,
 ): Promise<Finding> {
-  const { trace } = await recordWayIn(suspect, ["luck", "none"], options, variantSteps, limits);
-  const note = `a random run was stuck for ${maxProlongation} timeouts, and only a rare choice of timeouts freed it`;
+  const { trace } = await recordPathToSuspect(suspect, ["luck", "none"], options, variantSteps, limits);
+  const note = `a random run was stuck for ${maxExtraTimeouts} timeouts, and only a rare choice of timeouts freed it`;
   return { ...leaveUndecided(eventuallyRecovers, { kind: "sampled" }), notes: [note], trace };
 }
 
-/** @param stuckOutcomes - A shorter execution is kept only if {@link prolongAttempt} gives it one of these. */
-async function recordWayIn(
+/**
+ * Shrinks the execution that leads to a suspect, and records it as a trace that claims no violation.
+ *
+ * @param stuckOutcomes - A shorter execution is kept only if {@link prolongAttempt} returns one of
+ *   these for it.
+ */
+async function recordPathToSuspect(
   { run, goal }: Suspect,
-  stuckOutcomes: readonly WayOut[],
+  stuckOutcomes: readonly RecoveredBy[],
   options: SamplingOptions,
   variantSteps: VariantSteps,
   limits: Limits,
@@ -170,20 +197,20 @@ async function recordWayIn(
     run: new RandomRun(runner, run.random, execution, down),
     goal,
   });
-  let prolongations = 0;
+  let longAttempts = 0;
   const seemsStuck = (failure: FailingExecution): boolean => failsAgain(failure, goal, run.random);
   function staysStuck(failure: FailingExecution): boolean {
-    if (prolongations === maxShrinkingProlongations || !seemsStuck(failure)) return false;
-    prolongations += 1;
+    if (longAttempts === maxLongAttemptsWhileShrinking || !seemsStuck(failure)) return false;
+    longAttempts += 1;
     return stuckOutcomes.includes(prolongAttempt(toSuspect(failure), variantSteps, limits));
   }
   const runner = new ScheduleRunner(run.runner.start, variantSteps.unchecked, []);
   const original = { runner, execution: run.execution, down: run.down };
-  // As for a trap, a short attempt first stands in for the long ones.
+  // Shrink with the cheap, short attempts first, and use the long ones only if the result recovers.
   let shrunk = await shrinkFailure(original, options, seemsStuck, limits);
   if (!staysStuck(shrunk)) shrunk = await shrinkFailure(original, options, staysStuck, limits);
 
-  const doubt = suspectTrap(toSuspect(shrunk));
+  const doubt = describeUndecidedTrap(toSuspect(shrunk));
   const followed = followSchedule(shrunk, variantSteps.checked);
   const claim = { kind: "walk", property: eventuallyRecovers.name } as const;
   const trace = recordFollowed(followed, { claim, reason: describeReason(doubt) }, variantSteps);
@@ -197,14 +224,14 @@ function failsAgain(failure: FailingExecution, goal: RecoveryGoal, random: Rando
   if (goal === transferGoal)
     return isReadyForTransfer(failure) && attemptRecovery(run, [goal]) === goal;
 
-  // A request is suspected only in a healthy cluster, which has nothing else left to commit.
+  // Blame a request only in a healthy cluster, which has nothing else left to commit.
   if (goal.request !== undefined && !isCaughtUp(run.listMembers(), runner.quorum)) return false;
   return attemptRecovery(run) === goal;
 }
 
 /** Tests whether a cluster is healthy, and must be able to transfer its leadership. */
 export function isReadyForTransfer({ runner, execution, down }: FailingExecution): boolean {
-  // With a shorter timeout, leaders change by themselves, which would count as a way out.
+  // With a shorter timeout, the leader changes by itself, which would look like a successful transfer.
   if (runner.rules.electionTick < minStableElectionTick) return false;
   const members = listMembers(execution, down);
   return isCaughtUp(members, runner.quorum) && !transferGoal.isMet!(members, runner.quorum);

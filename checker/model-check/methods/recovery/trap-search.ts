@@ -1,19 +1,19 @@
 /**
  * Searches for a *trap*: a state from which the cluster can never recover, even if all faults stop. For
- * example, a module pauses a follower until it answers an append, and that append is lost.
+ * example, a module pauses a follower until it replies to an append, and that append is lost.
  *
  * Deciding whether one state is a trap takes an exhaustive search, so most of the work is in choosing
- * which states to search:
- *
+ * the states:
  * 1. Run a random execution with faults, and pick its rarest states.
- * 2. Disturb each a little more, and make a random attempt to recover (suspect-finder.ts).
- * 3. If an attempt fails, its state is a *suspect*. Search it exhaustively (core's trap.ts). Only that can
- *    refute recovery, because a cluster without PreVote may take hundreds of timeouts and still recover.
- * 4. If that search is too large, a much longer attempt must find a way out, or the check cannot pass.
- *    The user then gets the way into the suspect.
+ * 2. Inject a few more faults into each, and make a random attempt to recover (suspect-finder.ts).
+ * 3. If an attempt fails, its state is a *suspect*. Search it exhaustively for a recovery path (core's
+ *    trap.ts). Only that proves a trap, because a cluster without PreVote may take hundreds of timeouts
+ *    and still recover.
+ * 4. If that search is too large, make a much longer attempt. If that fails too, the check cannot pass,
+ *    and the user gets the trace that leads to the suspect.
  *
- * Along the way, it tests the problem's invariants on every step. If it is asked for a stable leader, it also
- * watches the clusters that have recovered (leader-watch.ts).
+ * Along the way, every step tests the invariants. If the check asks for a stable leader, we also watch
+ * whether the recovered clusters keep theirs (leader-watch.ts).
  */
 
 import { sortBy, union } from "es-toolkit";
@@ -86,12 +86,15 @@ class TrapSearch {
   readonly #finder: SuspectFinder;
 
   readonly #suspects: Suspect[] = [];
-  /** The suspects for which no way out is known. */
+  /** The suspects for which no recovery path is known. */
   readonly #undecided = new Set<Suspect>();
-  /** What the searches may still cost. A large search leaves a debt to the next batches. */
+  /**
+   * The remaining budget for exhaustive searches. A large search can make it negative, so that later
+   * batches get less.
+   */
   #searchCredit = 0;
 
-  /** What is known about recovery, beyond that nothing was found. */
+  /** The finding about recovery, or null while there is nothing to report. */
   #recovery: Finding | null = null;
   #stopReason: StopReason | null = null;
 
@@ -101,7 +104,8 @@ class TrapSearch {
     private readonly limits: Limits,
   ) {
     const { setup, scope, properties } = problem;
-    // Only the steps of a trace need to be checked against the module's contract.
+    // Checking a module's contract is slow, so we skip it here. The steps of a trace are checked when
+    // it is recorded.
     const steps = { ...variantSteps, checked: variantSteps.unchecked };
     // An attempt takes steps in proportion to the timeout, so half of the attempts get the shortest timeout.
     const shortest = Math.min(...scope.electionTicks);
@@ -152,7 +156,7 @@ class TrapSearch {
     return this.problem.properties.includes(eventuallyRecovers) ? suspects : [];
   }
 
-  /** Searches suspects exhaustively, the smallest first, as far as the credit allows. */
+  /** Searches suspects exhaustively, the smallest first, until this batch's budget is spent. */
   async #searchSuspects(suspects: readonly Suspect[]): Promise<void> {
     const { setup, scope } = this.problem;
     this.#suspects.push(...suspects);
@@ -177,28 +181,31 @@ class TrapSearch {
   }
 
   /**
-   * Gives each suspect a longer attempt. A search may have found a way out that has one chance in a million,
-   * so even those suspects get one, and the user gets the way into the first that it does not help.
+   * Gives each suspect a longer random attempt. That includes those for which a search found a recovery
+   * path, since the path may have one chance in a million, and the user should hear of so long an
+   * outage.
    *
-   * @returns What that shows about recovery, or null if time has helped every suspect.
+   * @returns The finding for the first suspect that more time does not help, or null if it helps them
+   *   all.
    */
   async #prolongAttempts(): Promise<Finding | null> {
     const { setup, scope } = this.problem;
-    // In a rollout, a suspect without an upgrade tells the user more: that the old variant is to blame.
+    // In a rolling upgrade, try the suspects without any upgrade first. They show that the old version
+    // is to blame.
     const undecided = sortBy([...this.#undecided], [({ run }) => Number(!run.isBeforeUpgrade)]);
-    let needsLuck: Suspect | undefined;
+    let slowSuspect: Suspect | undefined;
     for (const suspect of union(undecided, this.#suspects)) {
       const isUndecided = this.#undecided.has(suspect);
-      if (this.#isOver() || (needsLuck && !isUndecided)) break;
+      if (this.#isOver() || (slowSuspect && !isUndecided)) break;
 
-      const wayOut = prolongAttempt(suspect, this.variantSteps, this.limits);
-      if (wayOut === "none" && isUndecided)
+      const recoveredBy = prolongAttempt(suspect, this.variantSteps, this.limits);
+      if (recoveredBy === "none" && isUndecided)
         return recordSuspicion(suspect, { ...scope, setup }, this.variantSteps, this.limits);
-      if (wayOut === "none" || wayOut === "luck") needsLuck ??= suspect;
+      if (recoveredBy === "none" || recoveredBy === "luck") slowSuspect ??= suspect;
       this.#stopReason = await this.limits.poll();
     }
-    if (!needsLuck || this.#isOver()) return null;
-    return recordLuckyRecovery(needsLuck, { ...scope, setup }, this.variantSteps, this.limits);
+    if (!slowSuspect || this.#isOver()) return null;
+    return recordLuckyRecovery(slowSuspect, { ...scope, setup }, this.variantSteps, this.limits);
   }
 
   #listFindings(violation: RecordedViolation): Finding[] {

@@ -1,6 +1,10 @@
 /**
- * Auxiliary invariants, on which the safety of etcd rests. A safe variant may break one, so they only
- * guide the search: a state that breaks one is often a few moves away from a real violation.
+ * Defines auxiliary invariants, which tell the random search that a state is close to a violation.
+ *
+ * For example, a leader believes that a follower has an entry which it lacks. No property is violated
+ * yet, but one may be after a commit and an election. etcd's safety rests on these invariants, but a
+ * safe variant may break them. So we never report one, and only save the state, to continue more
+ * executions from there.
  */
 
 import { lastIndex } from "#model/raft/log.ts";
@@ -11,6 +15,10 @@ import { findLastCommonIndex, findMostCommitted, lacksCommittedEntry } from "./l
 import { listSupporters } from "./nemesis/groups.ts";
 import type { ModelNemesis } from "./nemesis/nemesis.ts";
 
+/**
+ * Tests whether a peer really has the leader's entries up to `index`. A peer in a later term may have
+ * replaced them.
+ */
 const isTrueMatch = (leader: NodeState, peer: NodeState, index: number): boolean =>
   peer.term > leader.term || index === 0 || index <= findLastCommonIndex(leader, peer);
 
@@ -46,7 +54,8 @@ const invariants = Object.entries<(node: NodeState, nemesis: ModelNemesis) => bo
 
 /** Names the auxiliary invariants that the current state of an execution breaks. */
 export function listBrokenInvariants(nemesis: ModelNemesis): string[] {
-  // The membership of a follower that applies late may be of any age, since it does not campaign.
+  // Skip a follower that has paused applying. Its membership may be arbitrarily old, but it does not
+  // campaign.
   const nodes = nemesis.execution.nodes.filter((n) => !n.isApplyPaused || n.role !== "follower");
   return invariants
     .filter(([, holds]) => !nodes.every((node) => holds(node, nemesis)))

@@ -1,12 +1,14 @@
 /**
- * Finds a rule that a module declares, but that its own code keeps from taking effect.
+ * Finds a rule (a behavior flag) that a module declares, but that its own code keeps from taking
+ * effect.
  *
- * A library resets its election timer on every higher term, so its port declares `rules: { timerReset: "etcd" }`.
- * But only `base` obeys a rule, and the port adopts higher terms by itself. It would pass without the habit that
- * makes its library livelock.
+ * For example, a library resets its election timer on every higher term, so the module that models it
+ * declares `rules: { timerReset: "etcd" }`. But only the step function `base` obeys rules, and this
+ * module handles higher terms without calling it. The check would pass, without ever testing the
+ * behavior that makes the library livelock.
  *
- * So random steps are repeated without each declaration. A rule is *bypassed* if that changes what the base does,
- * but never what the module does.
+ * To detect that, we take random steps, and repeat each with one declaration removed. A rule is
+ * *bypassed* if removing it changes what `base` does, but never what the module does.
  */
 
 import { memoize } from "es-toolkit";
@@ -27,13 +29,17 @@ import { usualSafetySteps } from "./safety-sample.ts";
 
 type RuleName = keyof typeof passingByRule;
 
-/** A module that obeys a rare rule may happen to handle a few of its steps in another way. */
+/**
+ * The evidence that we require. A module that does obey a rule may handle a few of the affected steps
+ * in its own way.
+ */
 const minBypassedSteps = 5;
 
 /** Lists the declared rules that can take effect only through the module's calls of `base` and of the helpers. */
 export function listRulesOfStep({ rules, replacedRules = {} }: RaftVariant): RuleName[] {
   const extended = { ...rules, ...replacedRules };
-  // These decide what the suite demands, even if the module's own code provides them.
+  // These rules also select which checks run, so declaring them matters even if the module implements
+  // them itself.
   const choosesSearches: Partial<Record<RuleName, boolean>> = {
     checkQuorum: true,
     jointChanges: true,
@@ -45,7 +51,10 @@ export function listRulesOfStep({ rules, replacedRules = {} }: RaftVariant): Rul
   );
 }
 
-/** Takes random steps until each of those rules has had an effect, which usually takes a few hundred. */
+/**
+ * Returns a bypassed rule, if there is one. It takes random steps until each declared rule has affected
+ * the module, which usually takes a few hundred, or until the step budget is spent.
+ */
 export function findBypassedRule(setup: ModelSetup, scope: SampleScope): RuleName | undefined {
   const steps = loadVariantSteps(setup.variant);
   const probe = new RuleProbe(setup.variant, steps);
@@ -61,8 +70,12 @@ export function findBypassedRule(setup: ModelSetup, scope: SampleScope): RuleNam
   return [...probe.bypassedSteps].find(([, count]) => count >= minBypassedSteps)?.[0];
 }
 
+/** Wraps a module's step function, and repeats each step without each declared rule. */
 class RuleProbe {
-  /** For each rule that has yet to change a step of the module, the steps of the base that it has changed. */
+  /**
+   * For each rule that has not affected the module yet, the number of steps in which it affected
+   * `base`.
+   */
   readonly bypassedSteps: Map<RuleName, number>;
 
   constructor(
@@ -75,7 +88,8 @@ class RuleProbe {
   readonly step: ConcreteTimeoutStepFunction = (node, input, rules) => {
     const { unchecked, base } = this.steps;
     const result = unchecked(node, input, rules);
-    // A module may have pre-votes in its own code, which is what that declaration says.
+    // A module that declares `preVote` may send its pre-votes itself. The declaration is then true as
+    // well.
     if (rules.preVote && result.sent.some(({ type }) => type === "MsgPreVote"))
       this.bypassedSteps.delete("preVote");
 
@@ -88,6 +102,7 @@ class RuleProbe {
     return result;
   };
 
+  /** Returns the rules with one declaration undone. It is cached because every step needs it. */
   readonly #undeclare = memoize((rules: RaftRules) =>
     memoize((name: RuleName): RaftRules => ({
       ...rules,

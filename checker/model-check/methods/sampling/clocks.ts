@@ -1,10 +1,13 @@
 /**
- * Keeps a timed schedule within a network's bounds on skew and delay.
+ * Keeps a random execution within the network's bounds on clock skew and message delay. A lease is safe
+ * only within such bounds, so a search that ignored them would find stale reads that cannot happen.
  *
- * With a skew of 2, a member that is two ticks ahead of the slowest may tick again only after the slowest
- * has ticked. With a delay of 1, a message is *overdue*, and so is lost, once its receiver has ticked twice.
+ * With a skew of 2, a member that is two ticks ahead of the slowest may tick again only after the
+ * slowest has ticked. With a delay of 1, a message is *overdue* once its receiver has ticked twice, and
+ * counts as lost.
  *
- * The trace of a counterexample has those bounds, so a mistake here cannot cause a false alarm.
+ * A counterexample is replayed in a model that has the same bounds, so a mistake here cannot cause a
+ * false alarm.
  */
 
 import type { MemberAction } from "#model/cluster/actions.ts";
@@ -18,7 +21,7 @@ import { listActionsAfterRestart } from "#model/cluster/server-routine.ts";
 import type { NodeId } from "#model/raft/ids.ts";
 import type { Message } from "#model/raft/message.ts";
 
-/** The time in one state of a schedule. */
+/** The members' clocks and the ages of the messages, in one state. It is immutable. */
 export class Clocks {
   constructor(
     readonly searchConfig: SearchConfig,
@@ -40,15 +43,16 @@ export class Clocks {
   /** Lists the actions up to and including a member's next tick. The slowest members may have to catch up. */
   listActionsToTick(member: NodeId, members: readonly Member[]): MemberAction[] {
     const isFurthestAhead = this.ahead[member - 1] === this.searchConfig.network.skew;
-    const laggards = isFurthestAhead ? members.filter((_, i) => this.ahead[i] === 0) : [];
-    return [...laggards, members[member - 1]!].flatMap((each) => this.#listOwnActions(each));
+    const slowest = isFurthestAhead ? members.filter((_, i) => this.ahead[i] === 0) : [];
+    return [...slowest, members[member - 1]!].flatMap((each) => this.#listOwnActions(each));
   }
 
   /** Lists one member's tick, after the actions that the bounds require of it first. */
   #listOwnActions(member: Member): MemberAction[] {
     const { id, progress } = member.node;
-    // The ticks that etcd adds after a restart come as late as possible. They then also shorten a promise
-    // not to vote that the member has given since the restart.
+    // After a restart, etcd advances the election timer by some ticks. We apply those as late as
+    // possible, so that they also shorten any promise not to vote that the member has made since the
+    // restart.
     const actions = listActionsAfterRestart(member);
     if (findOverdueSnapshotPeer(member, this.searchConfig.network) !== null) {
       for (const { id: to, state } of progress)
@@ -58,7 +62,7 @@ export class Clocks {
     return [...actions, { kind: "tick", member: id }];
   }
 
-  /** Returns the time after a step. */
+  /** Returns the clocks after a step. */
   after({ action, sent }: MemberStep, before: Member): Clocks {
     const delay = this.#delay;
     const effect = { processIndex: action.member - 1, clock: findClockEffect(action, before) };

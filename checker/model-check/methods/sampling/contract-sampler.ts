@@ -1,8 +1,8 @@
 /**
- * Tests a module's contract on a sample of the random executions.
+ * Checks a module's contract on some of the random executions.
  *
- * The checks of the contract catch a module that, for example, returns a misspelled role. They cost more than
- * the step itself, so the search runs without them, and repeats an execution with them now and then.
+ * The checks catch a module that, for example, returns a misspelled role. They cost more than the step
+ * itself, so the search runs without them, and now and then replays an execution with the checks on.
  */
 
 import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
@@ -15,7 +15,10 @@ import { ScheduleRunner } from "./runner.ts";
 const maxUncheckedSteps = 30_000;
 
 export class ContractSampler {
-  /** How far the search had got at the last check. */
+  /**
+   * The search's counters at the last check. `statements` says which of the module's statements had
+   * run.
+   */
   #last = { steps: 0, savedKinds: 0, statements: 0n };
 
   constructor(
@@ -24,10 +27,11 @@ export class ContractSampler {
   ) {}
 
   /**
-   * Repeats an execution if it has just done something new, or if the last check was long ago.
+   * Replays an execution with the checks on, if it has just reached new code or a new kind of step, or
+   * if the last check was long ago.
    *
    * @param steps - The number of steps that the search has taken.
-   * @param savedKinds - The number of kinds of unusual step that it has met.
+   * @param savedKinds - The number of kinds of unusual step that it has seen.
    * @throws VariantModuleContractError if a step breaks the contract.
    */
   checkIfDue({ runner, execution }: ModelNemesis, steps: number, savedKinds: number): void {

@@ -1,14 +1,17 @@
 /**
- * Begins the executions of a random search, and saves their interesting states for later executions.
+ * Starts the executions of a random search, and saves their interesting states for later executions to
+ * resume.
  *
- * This works like the corpus of a fuzzer. If a variant misbehaves only after a snapshot, few executions get
- * that far. But once one has, its state is saved, and many others resume from there. Two sorts are saved:
+ * This works like the corpus of a fuzzer. If a variant misbehaves only after a snapshot, few executions
+ * get that far. But once one has, its state is saved, and many others continue from there. We save two
+ * kinds of state:
+ * - An *unusual state* follows a rare step, such as one in which the variant differs from its base
+ *   (step-watcher.ts).
+ * - A *risky state* breaks an auxiliary invariant, but no property yet (auxiliary-invariants.ts).
  *
- * - An *unusual state* follows a rare step, such as one that differs from the variant's base (step-watcher.ts).
- * - A *near miss* breaks an auxiliary invariant, but no property yet (auxiliary-invariants.ts).
- *
- * The last part of a search runs *under load*: a leader's window of appends fills, and members apply entries
- * late. That part has its own initial and unusual states, which would otherwise crowd out those of other bugs.
+ * The last part of a search runs *under load*: a leader's window of unacknowledged appends fills up,
+ * and members apply entries late. That part has separate initial and unusual states, which would
+ * otherwise crowd out those that other bugs need.
  */
 
 import type { SearchStatistics } from "#checker/core/findings/search-statistics.ts";
@@ -30,7 +33,7 @@ export interface RandomSearchRequest extends FailureRequest {
 }
 
 /** The fraction of the steps that run under load, unless the request says otherwise. */
-const usualLoadShare = 0.15;
+const defaultLoadShare = 0.15;
 
 export class ExecutionSource {
   readonly random: Random;
@@ -38,7 +41,10 @@ export class ExecutionSource {
   readonly watcher: StepWatcher;
   readonly nearMisses: SavedStates;
 
-  /** One runner for each initial state. This field and the next are replaced when the load begins. */
+  /**
+   * One runner for each initial state. This field and `unusualStates` are replaced when the load
+   * begins.
+   */
   runners: RunnerPool;
   unusualStates: SavedStates;
 
@@ -67,7 +73,7 @@ export class ExecutionSource {
     return nemesis;
   }
 
-  /** Begins an execution in one of the saved states, of which there must be some. */
+  /** Begins an execution in one of the states in `saved`, which must not be empty. */
   resume(saved: SavedStates): ModelNemesis {
     this.watcher.forgetUnusualSteps();
     return saved.pick().fork(this.observeAndSave);
@@ -75,9 +81,9 @@ export class ExecutionSource {
 
   /** Switches to the part under load if its time has come, and returns whether this call has switched. */
   switchToLoadIfDue(): boolean {
-    const { sizes, maxSteps, loadShare = usualLoadShare } = this.request;
+    const { sizes, maxSteps, loadShare = defaultLoadShare } = this.request;
     if (this.#isUnderLoad || this.watcher.steps < (1 - loadShare) * maxSteps) return false;
-    // Without `sizes`, all executions keep the scenario of the request, to which no load is added.
+    // Without `sizes`, all executions must keep to the requested scenario, so we cannot add load.
     if (sizes === undefined) return false;
     // After a violation, the remaining steps look for a better example, and need the saved states for that.
     if (this.failures.hasViolation) return false;
@@ -88,7 +94,10 @@ export class ExecutionSource {
     return true;
   }
 
-  /** Must follow each action of every execution, so that the watcher's notes cover only one action. */
+  /**
+   * Call this after every action of every execution, so that the watcher's observations cover only one
+   * action.
+   */
   readonly observe: Observer = (nemesis) => {
     this.watcher.endAction();
     this.#contractSampler.checkIfDue(nemesis, this.watcher.steps, this.unusualStates.size);
@@ -105,12 +114,13 @@ export class ExecutionSource {
     this.observe(nemesis);
   };
 
-  /** Returns what all executions so far have in their statistics, whichever properties they have tested. */
+  /** Returns the statistics of all executions so far. */
   summarize(): Pick<SearchStatistics, "states" | "sizes" | "panic"> {
     const { steps, panic } = this.watcher;
     return { states: steps, sizes: [...this.#sizes], ...(panic !== null && { panic }) };
   }
 
+  /** Saves the current state if it breaks an auxiliary invariant. */
   saveIfNearMiss(nemesis: ModelNemesis): void {
     const broken = listBrokenInvariants(nemesis);
     if (broken.length > 0)

@@ -1,9 +1,11 @@
 /**
- * Collects what a random search finds, decides how long it goes on, and records its best counterexample.
+ * Collects the violations that a random search finds, decides when it ends, and records the best
+ * counterexample.
  *
- * The first violation is seldom the best one to show. A member that forgets its vote first breaks an
- * internal rule, "one vote per term". The reader would rather see the *visible harm* that follows, which is
- * two leaders in one term. So the search goes on for a while, and no longer stops at that rule.
+ * The first violation is seldom the best one to show. A member that forgets its vote first violates an
+ * internal invariant, "one vote per term". The user would rather see the consequence, which is two
+ * leaders in one term. So the search goes on for a while, and no longer stops at the internal
+ * invariant.
  */
 
 import { attempt, remove, sortBy } from "es-toolkit";
@@ -25,7 +27,7 @@ import { recordCounterexamples } from "./trace.ts";
 
 export interface FailureRequest extends SamplingOptions {
   readonly properties: readonly ClusterInvariant[];
-  /** The size of the search if it finds nothing, in calls of the step function. */
+  /** The step budget if nothing is found, in calls of the step function. */
   readonly maxSteps: number;
 }
 
@@ -34,20 +36,25 @@ interface Violation extends FailingExecution {
 }
 
 export interface RecordedViolation {
-  /** The invariants that the shrunk execution violates in its trace. */
+  /** A trace for each invariant that the shrunk execution violates. */
   readonly counterexamples: Map<ClusterInvariant, Trace>;
-  /** A user's invariant that it violates only as the search sees its states (see user-invariants.ts). */
+  /**
+   * A user's invariant that the search saw violated, but its trace did not confirm (see
+   * user-invariants.ts).
+   */
   readonly unconfirmed: ClusterInvariant | null;
 }
 
 /**
- * The steps that follow the first violation, in order to find one with visible harm, or the first breach of
- * a module's contract, in order to find a violation.
+ * How many more steps to take after an internal invariant fails, in the hope of a violation that
+ * clients can see. A module that breaks its contract gets as many, in the hope of any violation.
  */
 const stepsAfterFailure = 60_000;
 
-/** The steps that follow visible harm, in order to find a smaller example to shrink. */
-const stepsAfterHarm = 10_000;
+/**
+ * How many more steps to take after a violation that clients can see, in the hope of a smaller example.
+ */
+const stepsAfterVisibleViolation = 10_000;
 
 export class FailureCollector {
   readonly #undecided: ClusterInvariant[];
@@ -61,7 +68,10 @@ export class FailureCollector {
     this.#stepLimit = request.maxSteps;
   }
 
-  /** The invariants that still end an execution. All runners share this list, and so see it get shorter. */
+  /**
+   * The invariants that still end an execution. All runners share this array, so removing one affects
+   * them all.
+   */
   get undecided(): readonly ClusterInvariant[] {
     return this.#undecided;
   }
@@ -79,20 +89,24 @@ export class FailureCollector {
     const invariant = execution.violated;
     if (invariant === null) return;
 
-    // A suite divides its search into short parts. The check ends with this one, so it may run over.
+    // The default checks split their random search into short parts. A violation makes this part the
+    // last, so it may exceed its budget to find a better example.
     const isPartOfSuite = this.request.sizes !== undefined;
     if (isPartOfSuite && !this.hasViolation) this.#stepLimit = Infinity;
     this.#violations.push({ runner, execution, invariant, down: [] });
 
     if (clientVisibleInvariants.includes(invariant)) {
-      this.#endBy(stepsSoFar + stepsAfterHarm);
+      this.#endBy(stepsSoFar + stepsAfterVisibleViolation);
     } else {
       this.#endBy(stepsSoFar + stepsAfterFailure);
       remove(this.#undecided, (property) => property === invariant);
     }
   }
 
-  /** Notes that a module has broken its contract. A violation says more, so the search goes on. */
+  /**
+   * Notes that a module has broken its contract. A violation would tell its author more, so the search
+   * goes on.
+   */
   addFailure(error: VariantModuleContractError, stepsSoFar: number): void {
     this.#firstContractError ??= error;
     this.#endBy(stepsSoFar + stepsAfterFailure);
@@ -107,7 +121,7 @@ export class FailureCollector {
   }
 
   /**
-   * Shrinks and records the smallest of the most harmful violations, if there is any.
+   * Shrinks and records the smallest of the most severe violations, if there is any.
    *
    * @throws VariantModuleContractError if every violation has a step that breaks the module's contract.
    */
@@ -116,7 +130,7 @@ export class FailureCollector {
 
     const ranked = sortBy(this.#violations, [
       ({ invariant }) => rankBySeverity(invariant),
-      // Whoever has written a change would rather see its own bug than one that it has inherited.
+      // Prefer a bug of the user's own change to one that the base variant has too.
       (violation) => Number(occursInBase(violation, steps)),
       ({ execution }) => execution.nodes.length ** 2 * execution.length,
     ]);
@@ -124,7 +138,8 @@ export class FailureCollector {
       return await this.#record(ranked[0]!, steps.unchecked, steps, limits);
     } catch (error) {
       if (!(error instanceof VariantModuleContractError)) throw error;
-      // Only the trace checks the contract. One bad example must not hide the violations that keep it.
+      // The contract is checked only while recording. If this execution breaks it, use the next best
+      // that does not.
       const valid = ranked.find((violation) => keepsContract(violation, steps));
       if (valid === undefined) throw error;
       return await this.#record(valid, steps.checked, steps, limits);
@@ -139,11 +154,11 @@ export class FailureCollector {
     limits: Limits,
   ): Promise<RecordedViolation> {
     const { properties } = this.request;
-    // Shrinking must not trade the violation for a less harmful one.
-    const asHarmful = properties.filter(
+    // Shrinking must not replace the violation with a less severe one.
+    const atLeastAsSevere = properties.filter(
       (each) => rankBySeverity(each) <= rankBySeverity(found.invariant),
     );
-    const runner = new ScheduleRunner(found.runner.start, shrinkingStep, asHarmful);
+    const runner = new ScheduleRunner(found.runner.start, shrinkingStep, atLeastAsSevere);
     const stillFails = ({ execution }: FailingExecution): boolean => execution.violated !== null;
     const shrunk = await shrinkFailure({ ...found, runner }, this.request, stillFails, limits);
 

@@ -1,9 +1,9 @@
 /**
- * Finds the message that a delivery of a schedule means.
+ * Finds the sent message that a "deliver" action refers to.
  *
- * That needs care while a schedule is being shrunk. If its first election is removed, all later terms are
- * lower, so "deliver the MsgVote of term 2" names a message that was never sent. It then means "deliver the
- * latest MsgVote on that link", and the rest of the schedule still does what it did.
+ * That needs care while an execution is being shrunk. If its first election is removed, all later terms
+ * are lower, so "deliver the MsgVote of term 2" names a message that was never sent. We then deliver
+ * the latest MsgVote on that link instead, so that the remaining actions keep their effect.
  */
 
 import type { Message } from "#model/raft/message.ts";
@@ -11,10 +11,11 @@ import { isJsonEqual } from "#traces/util/json-diff.ts";
 import type { ScheduleState } from "./schedule.ts";
 
 /**
- * Finds the message that a delivery takes: `wanted` itself if it was sent, or else the earliest equal one,
- * or else the latest one of the same kind on the same link. A message that is overdue does not count.
+ * Returns the message to deliver, or undefined if there is none. In order of preference, that is
+ * `wanted` itself, the earliest equal message, or the latest one of the same kind on the same link.
+ * Messages that have exceeded the maximum delay are skipped.
  *
- * @param arrivesOnce - Whether a message that has been delivered does not count either.
+ * @param arrivesOnce - Whether to also skip the messages that were already delivered.
  */
 export function findDeliverable(
   wanted: Message,
@@ -22,13 +23,14 @@ export function findDeliverable(
   arrivesOnce: boolean,
 ): Message | undefined {
   const consumed: Message[] = [];
-  /** The latest comes first. */
+  /** The sent messages of the same kind, the latest first. */
   const similar: Message[] = [];
 
   for (let taken = lastTaken; taken !== null; taken = taken.previous) {
     const { action, sent } = taken;
-    // A forwarded message may name another sender than the member that sent it. It is never delivered.
-    // In a timed schedule, the tick of one member may include those of the others.
+    // Look only at the actions of `wanted.from`. So a forwarded message that names another sender is
+    // never delivered. The exception is a tick under bounded clock skew, which can force the other
+    // members to tick and send too.
     const isCommonTick =
       clocks !== undefined && (action.kind === "tick" || action.kind === "timeout");
     const mayBeSender = action.member === wanted.from || isCommonTick;

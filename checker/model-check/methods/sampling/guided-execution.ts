@@ -1,16 +1,17 @@
 /**
  * Runs one execution of the random search, and steers it toward a violation.
  *
- * The execution is a sequence of random *moves*, such as an election or a write that reaches only some
- * members (nemesis/moves.ts). Between the moves come *trials*: short continuations on a copy of the
- * execution, which would turn a latent fault into a violation (trials.ts). For example:
+ * The execution is a sequence of random operations, such as an election or a write that reaches only
+ * some members (nemesis/moves.ts). A bug often leaves damage that violates nothing yet, and that the
+ * next operation would repair. So between operations we run *trials*: short continuations, on a copy of
+ * the execution, that would expose such damage (trials.ts). For example:
  *
- *     resume  a saved state, in which follower b has acknowledged an entry that it lacks
- *     move    leader a gets the acknowledgment, and commits the entry
- *     trial   b is elected without the entry, which violates LeaderCompleteness
+ *     resume     a saved state, in which follower b has acknowledged an entry that it lacks
+ *     operation  leader a gets the acknowledgment, and commits the entry
+ *     trial      b is elected without the entry, which violates LeaderCompleteness
  *
- * A `ModelNemesis` holds an execution. Each function named try… returns the copy that violates an invariant,
- * or null if its trials find nothing.
+ * A `ModelNemesis` holds an execution. Each function named try… returns the copy that violates an
+ * invariant, or null if its trials find nothing.
  */
 
 import { lowChancePercent, evenChancePercent, highChancePercent } from "#checker/core/random.ts";
@@ -46,8 +47,8 @@ export function runGuidedExecution(source: ExecutionSource): ModelNemesis {
 }
 
 /**
- * A state is saved in the middle of a move, right after the interesting action. This decides what becomes
- * of the messages that were still pending then.
+ * A state is saved in the middle of an operation, right after the interesting action. This decides at
+ * random what happens to the messages that were still pending then.
  */
 function finishInterruptedMove(nemesis: ModelNemesis): void {
   const { random, network, execution } = nemesis;
@@ -55,7 +56,7 @@ function finishInterruptedMove(nemesis: ModelNemesis): void {
   if (last === undefined) return;
 
   if (random.chance(lowChancePercent)) {
-    // The messages can arrive only after a change of leader.
+    // Delay the messages to one member until the others have elected a new leader.
     const leftOut = network.pending.find(isRare)?.to ?? last.member;
     commitWithout(nemesis, leftOut);
   } else if (random.chance(highChancePercent)) {
@@ -78,7 +79,7 @@ function takeMovesWithTrials(
     if (violating !== null) return violating;
     if (taken === moves) break;
 
-    // What the previous move has not delivered is now late.
+    // The messages that the previous operation did not deliver now count as delayed.
     nemesis.network.delayPending();
     const violatingLate = tryLateMessages(source, nemesis);
     if (violatingLate !== null) return violatingLate;
@@ -94,7 +95,7 @@ function tryReads(
 ): ModelNemesis | null {
   const violating = tryStaleRead(nemesis, observe);
   if (violating !== null) return violating;
-  // The second trial would waste steps on a variant that answers reads just as its base does.
+  // The second trial would waste steps on a variant that serves reads just as its base does.
   return watcher.hasChangedRead ? tryMinorityRead(nemesis, observe) : null;
 }
 
@@ -121,7 +122,8 @@ function tryLateMessage(
   if (trial.execution.violated !== null) return trial;
   if (!hasDifferedFromBase()) return null;
 
-  // The variant has handled the message in its own way, which may have left a latent fault.
+  // The variant handled the message differently from its base, so see whether an election exposes any
+  // damage.
   source.saveIfNearMiss(trial);
   return tryElections(trial, source.observe);
 }

@@ -1,8 +1,9 @@
 /**
- * Adds the model's steps to the state of a schedule, and tests the invariants on each.
+ * Computes the next state of a random execution, and tests the invariants on each step.
  *
- * For example, member 2 grants a vote. The monitor adds that vote to the history, and looks there for another
- * one of the same term. It returns a new state, and leaves the old one as it was.
+ * Some invariants relate steps that are far apart, so the state includes a history. For example, when
+ * member 2 grants a vote, the monitor adds it to the history, and looks there for another vote in the
+ * same term. It returns a new state and leaves the old one unchanged, so that executions can branch.
  */
 
 import { History } from "#checker/core/properties/history.ts";

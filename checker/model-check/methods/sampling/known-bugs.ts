@@ -1,9 +1,10 @@
 /**
  * Recognizes the steps that run into a known bug of etcd itself (see examples/bugs).
  *
- * Suppose that a module extends etcd 3.4, and changes only its heartbeats. A random search would sooner or
- * later find etcd#12134 in it, and end there with a counterexample that has nothing to do with the change.
- * So the runner treats these steps as not enabled, unless its start has `meetsKnownBugs`.
+ * Suppose that a module extends etcd 3.4, and changes only its heartbeats. A random search would sooner
+ * or later find etcd#12134 in it, and stop with a counterexample that has nothing to do with the
+ * change. So the runner treats these steps as not enabled, unless `ScheduleStart.meetsKnownBugs` is
+ * set.
  */
 
 import type { MemberAction } from "#model/cluster/actions.ts";
@@ -16,15 +17,16 @@ import type { NodeState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 
 /**
- * Tests whether a message forwards a read to the leader. If one is duplicated, etcd can serve a stale read,
- * as in etcd#20418. Whatever a module calls such a message, it has the ID of the read, and no term.
+ * Tests whether a message forwards a read to the leader. If one is duplicated, etcd can serve a stale
+ * read, as in etcd#20418. A module may use a custom type for it, so we also recognize it by its fields:
+ * a read ID, and no term.
  */
 export const forwardsRead = ({ type, term, context }: Message): boolean =>
   type === "MsgReadIndex" || (term === noTerm && context !== "");
 
 /**
- * Tests whether an action brings a read to a leader that has removed itself, and left a single other voter
- * behind. etcd takes "one voter" to mean the leader, and answers without asking anyone.
+ * Tests whether an action brings a read to a leader that has removed itself, leaving a single other
+ * voter. etcd assumes that the only voter is the leader, and serves the read without asking anyone.
  */
 export function readsAtRemovedLeader(
   action: MemberAction,
@@ -60,5 +62,8 @@ export function campaignsBeforeApplying(
 export const forwardsTransferAgain = (action: MemberAction, { role }: NodeState): boolean =>
   action.kind === "deliver" && action.message.type === "MsgTransferLeader" && role === "follower";
 
-/** In etcd, a change counts once it is applied. A node has `membership` only if it counts once appended. */
+/**
+ * In etcd, a membership change takes effect when applied. Only variants in which it does so when
+ * appended set `membership`.
+ */
 const hasEtcdMembership = (node: NodeState): boolean => node.membership === undefined;

@@ -32,7 +32,7 @@ import {
   withProgressReductions,
 } from "#checker/core/exhaustive/reductions.ts";
 
-/** The state limit for one assignment of timeouts, which takes about a second to reach. */
+/** The state limit for one assignment of timeouts. It takes about a second to reach. */
 const maxStatesPerAssignment = 20_000;
 
 function defineFixedTimeoutSearch(hasFaults: boolean): Method<ProgressProperty> {
@@ -51,9 +51,12 @@ function defineFixedTimeoutSearch(hasFaults: boolean): Method<ProgressProperty> 
 }
 
 /**
- * A worst case, such as the number of election rounds, is unbounded only if elections go on forever. Under a
- * stable leader, only a member that is cut off can go on campaigning, and PreVote prevents that. Other
- * properties are still searched: a member can fail to follow a leader that is stable.
+ * Tests whether an earlier result makes this search unnecessary for a property.
+ *
+ * A worst case, such as the number of election rounds, is unbounded only if elections go on forever.
+ * Once a stable leader is proved, only a partitioned member could go on campaigning, and PreVote
+ * prevents that. Other properties must still be searched, because a member can fail to follow a leader
+ * that is stable.
  */
 function isLivelockRuledOut(
   property: Property,
@@ -82,7 +85,8 @@ async function searchForLassos(
     const cluster = withFixedTimeouts(unrestricted, timeouts, hasFaults);
     const explored = await exploreStateGraph(cluster, limits.withinStates(maxStatesPerAssignment));
     findings.push(...findLassos({ setup, cluster, explored }, open));
-    // The state limit of one assignment is part of the method, and no reason to search again.
+    // Reaching the state limit of one assignment is expected, so we do not report it as a reason to
+    // search again.
     const { states, stopReason } = explored;
     const panic = findPanic(explored);
     searches.push({ states, stopReason: stopReason === "states" ? null : stopReason, ...panic });
@@ -90,7 +94,10 @@ async function searchForLassos(
   return { findings, searches };
 }
 
-/** Lists the invariants that are relevant, and so not vacuously true, in some execution with fixed timeouts. */
+/**
+ * Lists the invariants whose condition arises in some execution with fixed timeouts, so that they are
+ * not vacuous.
+ */
 export async function listExercisedInvariants(
   original: ModelSetup,
   invariants: readonly ClusterInvariant[],

@@ -1,4 +1,7 @@
-/** Compares the logs of members, so that a random search can tell which states are close to losing an entry. */
+/**
+ * Compares the logs of members, so that a random search can tell which states are close to losing an
+ * entry. For example, if a member lacks a committed entry, the search tries to elect it (trials.ts).
+ */
 
 import { findFirstLogConflict } from "#checker/core/properties/log-comparison.ts";
 import { lastIndex } from "#model/raft/log.ts";

@@ -1,6 +1,9 @@
 /**
- * Lets the built-in invariants judge one member's step, without the cluster around it. The proofs have only a
- * node before and after a step, which these functions wrap as a running member.
+ * Lets the built-in invariants check one member's step, without the cluster around it.
+ *
+ * For example, "the commit index never decreases" needs only a node before and after a step, which is
+ * all that some proofs have. The invariants expect running members, so these functions wrap the nodes
+ * as such.
  */
 
 import { castsVote, type ObservedStep } from "#checker/core/properties/history.ts";
@@ -24,7 +27,10 @@ export const unreadSharedState = { campaigns: 0, stepDowns: 0 };
 export const observeNode = (node: NodeState): ObservableMemberState =>
   toObservableMemberState(createMember(node));
 
-/** Tests whether invariants see nothing of what a node has done, as with most ticks. */
+/**
+ * Tests whether a step changes nothing that an invariant reads, as with most ticks. Such a step needs
+ * no check.
+ */
 function isInvisible(before: NodeState, after: NodeState, sent: readonly Message[]): boolean {
   const isSameLog = after.log === before.log && after.commit === before.commit;
   const isSameTerm = after.term === before.term && after.vote === before.vote;
@@ -32,7 +38,9 @@ function isInvisible(before: NodeState, after: NodeState, sent: readonly Message
   return isUnchanged && after.disk === before.disk && !sent.some(castsVote);
 }
 
-/** Returns a member's step as invariants see it, or null if they see nothing of it. */
+/**
+ * Returns a member's step in the form that invariants read, or null if it cannot affect any of them.
+ */
 export function observeMemberStep(
   before: Member,
   after: Member,
@@ -42,7 +50,10 @@ export function observeMemberStep(
   return { before: toObservableMemberState(before), after: toObservableMemberState(after), sent };
 }
 
-/** Like {@link observeMemberStep}, for a bare Raft step. */
+/**
+ * Like {@link observeMemberStep}, but for a call of the step function, which has nodes instead of
+ * members.
+ */
 export function observeStep(
   before: NodeState,
   input: InputWithoutTimeoutDraws,

@@ -1,6 +1,9 @@
 /**
- * Breaks an action of a schedule into the model's actions, its *parts*. A restart begins with a crash, and in a
- * timed schedule, the tick of one member may force the slower members to tick first.
+ * Expands one action of a random execution's schedule into the actions of the model, which we call its
+ * *parts*.
+ *
+ * For example, "restart" expands into a crash and a restart. If clock skew is bounded, the tick of one
+ * member may force the slower members to tick first.
  */
 
 import type { MemberAction } from "#model/cluster/actions.ts";
@@ -14,7 +17,7 @@ import type { RaftRules } from "#model/raft/rules.ts";
 import { isJsonEqual } from "#traces/util/json-diff.ts";
 import type { ScheduleAction, ScheduleState } from "./schedule.ts";
 
-/** Lists the parts of an action, or none if the schedule may not have it in this state. */
+/** Lists the parts of an action, or nothing if the action is not enabled in this state. */
 export function listParts(
   action: Exclude<ScheduleAction, { kind: "timeout" }>,
   { members, clients, clocks }: ScheduleState,
@@ -39,7 +42,8 @@ export function listParts(
     case "compact":
       return supports(rules, "snapshots") ? [action] : [];
     case "reportSnapshot":
-      // A timed schedule cannot choose when a snapshot is reported. clocks.ts adds the report when it is due.
+      // With bounded clocks, the search may not choose when a snapshot is reported. clocks.ts adds the
+      // report when it is due.
       return clocks === undefined ? [action] : [];
     default:
       return [action];

@@ -1,16 +1,17 @@
 /**
- * Searches random executions for violations of invariants. It assumes nothing about the step function, so it
- * finds bugs that a proof's assumptions exclude. It never shows that an invariant holds.
+ * Searches random executions for violations of invariants. It assumes nothing about the step function,
+ * so it finds bugs that a proof's assumptions exclude. It can never show that an invariant holds.
  *
- * Take a variant whose follower acknowledges entries that it lacks, but only after a snapshot. That step is
- * rare, and it does harm only if a commit and a certain election follow. Independent executions would
- * seldom have all three. So the search has these parts:
- *
+ * Take a variant whose follower acknowledges entries that it lacks, but only after a snapshot. That
+ * step is rare, and it loses data only if a commit and a certain election follow. Independent
+ * executions would seldom have all three. So the search has these parts:
  * - execution-source.ts saves the state after the rare step, so that many executions can resume there.
- * - guided-execution.ts continues such a state at random, and tries the harmful election after each move.
+ * - guided-execution.ts continues such a state at random, and tries the dangerous election after each
+ *   operation.
  * - failure-collector.ts decides when enough violations are found, and shrinks the best one to a trace.
  *
- * If a design relies on clocks, most steps go to a special search for stale leases instead (leases/).
+ * If a variant relies on clocks, most steps go to a special search for stale reads from leases instead
+ * (leases/).
  */
 
 import type { Limits, StopReason } from "#checker/core/explore/limits.ts";
@@ -22,7 +23,10 @@ import { runGuidedExecution } from "./guided-execution.ts";
 import { LeaseSearch } from "./leases/lease-search.ts";
 import type { ModelNemesis } from "./nemesis/nemesis.ts";
 
-/** The fraction of a timed search that looks for stale leases. The rest tests the reads that need messages. */
+/**
+ * If the variant relies on clocks, this fraction of the steps attacks its leases. The rest tests reads
+ * that need messages.
+ */
 const leaseShare = 0.75;
 
 interface RandomSearchResult extends RecordedViolation {
@@ -73,7 +77,8 @@ export class RandomSearch {
 
   /** Runs one more execution, up to its first violation if it has one. */
   runExecution(): ModelNemesis {
-    // The last part of a search runs under load. It has new initial states, which the lease search needs too.
+    // The last part of a search runs under load, from new initial states. The lease search must then
+    // start afresh too.
     if (this.source.switchToLoadIfDue()) this.#leaseSearch = new LeaseSearch(this.source);
 
     const isLeasesTurn = this.request.isTimed && this.#leaseSteps <= leaseShare * this.steps;
@@ -86,9 +91,10 @@ export class RandomSearch {
       this.#failures.addIfViolated(nemesis, this.steps);
     } catch (error) {
       if (!(error instanceof VariantModuleContractError)) throw error;
-      // A wrong call of a helper is a mistake in the module's text, and is reported at once.
+      // Calling a helper with wrong arguments is a plain programming error in the module, so report it
+      // at once.
       if (error.cause instanceof HelperCallError) throw error;
-      // Any other breach of the contract waits, because a violation would tell the author more.
+      // Postpone any other contract error, because a violation would tell the author more.
       this.#failures.addFailure(error, this.steps);
     }
   }

@@ -1,13 +1,14 @@
 /**
- * Looks for an execution that exceeds a limit on election rounds, if messages take time.
+ * Looks for an execution that needs more election rounds than a limit allows, when messages take time
+ * to arrive.
  *
- * A timeout can then *collide* with another member's election and split the vote, round after round. But four
- * such rounds take too many steps for a breadth-first search. So this search takes random walks, which favor
- * collisions.
+ * A timeout can then *collide* with another member's election and split the vote, round after round.
+ * But four such rounds take too many steps for a breadth-first search. So this search takes random
+ * walks that favor collisions.
  *
- * States are grouped by their *shape*, such as "a candidate, and a follower that is behind in term". For each
- * shape, the path with the most rounds is kept as a *checkpoint*. Each walk resumes a checkpoint that has many
- * rounds and has been little tried.
+ * To build on partial progress, it groups states by their *shape*, such as "a candidate, and a follower
+ * with an older term". For each shape, it keeps the path with the most rounds as a *checkpoint*. Each
+ * walk resumes a checkpoint that has many rounds and has been tried little.
  */
 
 import { maxBy, memoize, uniq } from "es-toolkit";
@@ -76,7 +77,9 @@ interface Checkpoint {
   tries: number;
 }
 
-/** Each walk gives each class of steps one of these weights, except that a collision is always likely. */
+/**
+ * Each walk gives each class of steps a random one of these weights. Collisions always get the highest.
+ */
 const weights = [0.1, 1, 10];
 const collisionWeight = 10;
 
@@ -104,11 +107,11 @@ class RoundWalker {
 
   /** Returns a path with the wanted rounds, or null if it gives up. */
   async search(limits: Limits): Promise<Path | null> {
-    // Doubling the tries of a checkpoint makes it as promising as one with a round less.
-    const rate = ({ rounds, tries }: Checkpoint) => rounds - Math.log2(1 + tries);
+    // Prefer many rounds and few tries. Each doubling of the tries costs as much as one round.
+    const score = ({ rounds, tries }: Checkpoint) => rounds - Math.log2(1 + tries);
     while (this.steps - this.#best.step < maxFruitlessSteps) {
       if ((await limits.poll(this.steps)) !== null) break;
-      const from = maxBy([...this.#checkpoints.values()], rate)!;
+      const from = maxBy([...this.#checkpoints.values()], score)!;
       from.tries += 1;
       const path = this.#walk(from);
       if (path !== null) return path;
@@ -152,7 +155,7 @@ class RoundWalker {
     if (known === undefined || rounds > known.rounds) {
       this.#checkpoints.set(shape, { path: path.copy(), rounds, tries: 0 });
     } else if (rounds === known.rounds && known !== from) {
-      // The timers of the known state may allow no further round, so a tie goes to the new path.
+      // The old checkpoint's timers may allow no further round, so on a tie we take the new path.
       known.path = path.copy();
     }
   }
@@ -164,7 +167,7 @@ function changesRoleOrTerm({ action, before, after }: ClusterStep): boolean {
   return old.role !== next.role || old.term !== next.term;
 }
 
-/** Returns the class of steps that share a weight. A timeout that would collide has its own. */
+/** Returns the class whose weight a step gets. Timeouts that would collide form a separate class. */
 function classifyStep({ action, before }: ClusterStep): string {
   if (action.kind === "deliver") return action.message.type;
   if (!("fires" in action && action.fires)) return action.kind;

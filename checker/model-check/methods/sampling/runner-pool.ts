@@ -1,6 +1,8 @@
 /**
- * Supplies the initial states of a random search. Building one costs as much as many steps, so the search
- * draws only so many, and then uses each for many executions.
+ * Supplies the runners of a random search, each with its own random initial state.
+ *
+ * Building an initial state costs as much as many steps. So we build only a few hundred, and then reuse
+ * each for many executions.
  */
 
 import type { Random } from "#checker/core/random.ts";
@@ -10,12 +12,15 @@ import type { ScheduleStart } from "./schedule.ts";
 
 const maxRunners = 300;
 
-/** The number of draws in which to find those, if a module excludes some. */
-const maxDraws = 10 * maxRunners;
+/**
+ * A module's `allowsStart` may reject initial states, so we stop generating them after this many
+ * attempts.
+ */
+const maxAttempts = 10 * maxRunners;
 
 export class RunnerPool {
   readonly #runners: ScheduleRunner[] = [];
-  #drawsLeft = maxDraws;
+  #attemptsLeft = maxAttempts;
 
   constructor(
     readonly drawStart: () => ScheduleStart,
@@ -24,14 +29,14 @@ export class RunnerPool {
   ) {}
 
   /**
-   * Returns a runner with a new start or, once the pool is full, a random earlier one.
+   * Returns a runner with a new initial state or, once the pool is full, a random earlier one.
    *
-   * @throws NoStartError if the module allows none of the starts.
+   * @throws NoStartError if the module allows none of the initial states.
    */
   pick(): ScheduleRunner {
-    while (this.#runners.length < maxRunners && this.#drawsLeft > 0) {
+    while (this.#runners.length < maxRunners && this.#attemptsLeft > 0) {
       const start = this.drawStart();
-      this.#drawsLeft -= 1;
+      this.#attemptsLeft -= 1;
       if (isStartAllowed(start.setup)) {
         const runner = this.createRunner(start);
         this.#runners.push(runner);

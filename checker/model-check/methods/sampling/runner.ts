@@ -1,12 +1,13 @@
 /**
- * Runs schedules (see schedule.ts) in the model's concrete cluster, and tests invariants after every step.
+ * Runs a *schedule*, the list of actions of a random execution (schedule.ts), and tests invariants
+ * after every step.
  *
  *     const runner = new ScheduleRunner(start, step, [electionSafety]);
  *     const state = runner.run([{ kind: "timeout", member: 1, draw: 0 }, …]);
  *     state.violated; // null, or the invariant that the last action violated
  *
- * Most actions of a schedule are one action of the model (see parts.ts), but a "timeout" is as many ticks as the
- * member needs to react.
+ * Most actions of a schedule are one step of the model, but some expand into several *parts*
+ * (parts.ts). For example, a "timeout" is as many ticks as the member needs to react.
  */
 
 import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
@@ -47,8 +48,11 @@ export class ScheduleRunner {
   #lastDrawn: { readonly draw: number; readonly timeouts: readonly number[] };
 
   /**
-   * @param properties - The invariants to test. If the caller later removes one, it is no longer tested.
-   * @param onStep - Gets each of the model's steps, even if a later one makes its action impossible.
+   * @param start - The initial state, and the rules of the execution.
+   * @param properties - The invariants to test. If the caller later removes one from the array, it is
+   *   no longer tested.
+   * @param onStep - Called for each step of the model, even if a later step makes the whole action
+   *   impossible.
    */
   constructor(
     readonly start: ScheduleStart,
@@ -96,19 +100,23 @@ export class ScheduleRunner {
   /** Like {@link apply}, for a caller that delivers only messages that were sent. This saves the lookup. */
   extend(state: ScheduleState, action: ScheduleAction): ScheduleState | null {
     if (action.kind !== "deliver") return this.#take(state, action);
-    // A message that was sent may still be undeliverable: it has arrived before, or names another sender.
+    // Even a message that was sent may be undeliverable: it has arrived before, or it names another
+    // sender.
     const { message } = action;
     const needsLookup = this.#arrivesOnce(message) || isForwarded(message);
     return needsLookup ? this.apply(state, action) : this.#take(state, action);
   }
 
-  /** A forwarded read that arrives twice runs into a known bug of etcd. */
+  /**
+   * Tests whether a message must not be duplicated. Duplicating a forwarded read would trigger a known
+   * bug of etcd.
+   */
   #arrivesOnce(message: Message): boolean {
     if (!supports(this.rules, "duplicates")) return true;
     return forwardsRead(message) && !this.start.meetsKnownBugs;
   }
 
-  /** Takes the model's actions for which an action of the schedule stands. */
+  /** Takes all the steps of one action. Returns null if the action is not possible. */
   #take(before: ScheduleState, action: ScheduleAction): ScheduleState | null {
     if (action.kind === "timeout") return this.#tickUntilReaction(before, action);
     const parts = listParts(action, before, this.rules);
@@ -138,9 +146,11 @@ export class ScheduleRunner {
   }
 
   /**
-   * Takes parts of an action that has begun in the state `origin`, up to the first violation. They all count as
-   * one action: "member 1 times out" keeps its meaning when shrinking removes earlier actions, whereas
-   * "member 1 ticks seven times" would not.
+   * Takes some parts of an action, up to the first violation. `origin` is the state in which the action
+   * began.
+   *
+   * All parts are recorded as one action, because "member 1 times out" keeps its meaning when shrinking
+   * removes earlier actions, whereas "member 1 ticks seven times" would not.
    */
   #takeAll(
     from: ScheduleState,
@@ -158,7 +168,7 @@ export class ScheduleRunner {
       const taken = { action, sent, previous: origin.lastTaken };
       state = this.#monitor.extend(state, step, taken, origin.length + 1);
       if (state.violated !== null) break;
-      // The moves need every member, so a schedule does not go on after a panic.
+      // The random operations assume that every member is up, so we cannot continue after a panic.
       if (step.member.panic !== null) return null;
     }
     return state;

@@ -1,4 +1,10 @@
-/** Searches for violations of safety with random executions. */
+/**
+ * Defines the method that searches random executions for safety violations. random-search.ts runs the
+ * search, and this file turns its result into one finding for each property.
+ *
+ * A random search can find a counterexample, but never prove a property. So a property without one
+ * stays undecided, with a reason such as "no violation was found" or "a limit stopped the search".
+ */
 
 import type { StopReason } from "#checker/core/explore/limits.ts";
 import { claimViolation, leaveUndecided, type Finding } from "#checker/core/findings/finding.ts";
@@ -12,7 +18,7 @@ import type { ExecutionSource } from "./execution-source.ts";
 import type { RecordedViolation } from "./failure-collector.ts";
 import { RandomSearch } from "./random-search.ts";
 
-/** The size of a search with the usual effort. */
+/** The step budget at an effort of 1. */
 export const usualSafetySteps = 1_000_000;
 
 export const randomSearch: Method<ClusterInvariant, AnyNetworkScope | SampleScope> = {
@@ -35,7 +41,8 @@ export const randomSearch: Method<ClusterInvariant, AnyNetworkScope | SampleScop
     const comparison = variantSteps.base && { differingSteps };
     const searches = [{ ...source.summarize(), ...comparison, stopReason }];
 
-    // On any network, the proof says more about a property that the sample does not violate.
+    // In this scope, a proof runs too. If we found no violation, its result is the more informative
+    // one.
     if (counterexamples.size === 0 && scope.kind === "anyNetwork")
       return { findings: [], searches };
     const endedEarly = counterexamples.size > 0 || unconfirmed !== null;
@@ -45,16 +52,17 @@ export const randomSearch: Method<ClusterInvariant, AnyNetworkScope | SampleScop
 };
 
 /**
- * Says what a sample has shown about each of its invariants.
+ * Returns one finding for each invariant that a random search has tested.
  *
- * @param reason - Why an invariant without a counterexample is unknown.
+ * @param reason - Why an invariant without a counterexample is undecided.
  */
 export function listSampledFindings(
   { request, watcher }: ExecutionSource,
   { counterexamples, unconfirmed }: RecordedViolation,
   reason: Reason,
 ): Finding[] {
-  // Only the timed sample tests the reads of a module with `timing`, so it must have seen an answer.
+  // If a module declares `timing`, only this search tests its reads. So if it served none, they are
+  // untested.
   const hasMissedReads = request.isTimed && reason.kind === "sampled" && !watcher.hasAnsweredRead;
 
   return request.properties.map((property) => {
@@ -66,7 +74,7 @@ export function listSampledFindings(
   });
 }
 
-/** Says why a sample leaves a property unknown. */
+/** Returns the reason why a random search leaves a property undecided. */
 export function explainIncompleteSample(
   stopReason: StopReason | null,
   hasViolation: boolean,

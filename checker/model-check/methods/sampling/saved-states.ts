@@ -1,9 +1,11 @@
 /**
- * Keeps the states from which a random search resumes.
+ * Stores the states from which a random search resumes, like the corpus of a fuzzer.
  *
- * A variant may differ from its base at every heartbeat, and in one snapshot among a thousand steps. The bug
- * is as likely to lie in the one as in the other. So the states are grouped, first by the *kind* of step that
- * led to them, and then by the *situation* of the cluster. A rare group is resumed as often as a common one.
+ * A variant may differ from its base (the release that it modifies) at every heartbeat, and in one
+ * snapshot among a thousand steps. A bug is as likely in the one as in the other, but a plain list
+ * would hold almost only heartbeats. So we group the states, first by the *kind* of step that led to
+ * them, and then by a coverage key that summarizes the cluster. A rare group is resumed as often as a
+ * common one.
  */
 
 import type { Random } from "#checker/core/random.ts";
@@ -15,7 +17,7 @@ import type { ModelNemesis } from "./nemesis/nemesis.ts";
 import { isRare } from "./nemesis/network.ts";
 import type { DifferingStep } from "./step-watcher.ts";
 
-/** A sample of the states of one kind in one situation. */
+/** A few of the states that have the same kind and coverage key. */
 interface Group {
   readonly states: ModelNemesis[];
   /** The number of states that were offered to it. */
@@ -25,19 +27,28 @@ interface Group {
 
 const statesPerGroup = 4;
 
-/** The most actions that lead to a saved state. It keeps counterexamples quick to shrink. */
+/**
+ * We save no state that takes more actions than this to reach, so that counterexamples stay quick to
+ * shrink.
+ */
 const maxActions = 400;
 
 /** A new state replaces a saved one only if it takes fewer than this many more actions to reach. */
 const maxExtraActions = 40;
 
-/** A group counts no more hits than this when it samples, so that it keeps admitting new states. */
+/**
+ * Caps the n of reservoir sampling (see `#offer`). Otherwise a common group would hardly ever admit a
+ * new state.
+ */
 const maxCountedHits = 64;
 
 export class SavedStates {
-  /** The groups of each kind, by situation. */
+  /** The groups, by kind and then by coverage key. */
   readonly #kinds = new Map<string, Map<number, Group>>();
-  /** The classes of delivery that have made a difference, by the type of the message. */
+  /**
+   * For each message type, the classes (`classifyDelivery`) in which the variant has differed from its
+   * base.
+   */
   readonly #deliveries = new Map<string, Set<number>>();
 
   constructor(readonly random: Random) {}
@@ -47,7 +58,7 @@ export class SavedStates {
     return this.#kinds.size;
   }
 
-  /** Considers the state after a step that has differed from the base. */
+  /** Offers the state after a step in which the variant differed from its base. */
   addDifference(nemesis: ModelNemesis, step: DifferingStep): void {
     const { node, input } = step;
     if (input.kind === "deliver") {
@@ -58,18 +69,23 @@ export class SavedStates {
     this.add(nemesis, describeDifference(step));
   }
 
-  /** Considers a state of some kind, as one member sees it: by default, the last to act. */
+  /**
+   * Offers the current state, which is saved if its group has room or it wins a place there.
+   *
+   * @param viewer - The member from whose viewpoint the coverage key is computed. The default is the
+   *   last to act.
+   */
   add(nemesis: ModelNemesis, kind: string, viewer?: NodeState): void {
     const { nodes, length, lastTaken } = nemesis.execution;
     if (lastTaken === null || length > maxActions) return;
     const { action } = lastTaken;
     const actor = nodes[action.member - 1]!;
     const sender = action.kind === "deliver" ? nodes[action.message.from - 1] : undefined;
-    const situation = classifySituation(nodes, viewer ?? actor, viewer ?? sender ?? actor);
+    const coverageKey = computeCoverageKey(nodes, viewer ?? actor, viewer ?? sender ?? actor);
 
     const groups = this.#kinds.get(kind) ?? new Map<number, Group>();
-    const group = groups.get(situation) ?? { states: [], hits: 0, resumptions: 0 };
-    this.#kinds.set(kind, groups.set(situation, group));
+    const group = groups.get(coverageKey) ?? { states: [], hits: 0, resumptions: 0 };
+    this.#kinds.set(kind, groups.set(coverageKey, group));
     this.#offer(group, nemesis);
   }
 
@@ -87,7 +103,9 @@ export class SavedStates {
     if (extraActions < maxExtraActions) states[slot] = nemesis.fork();
   }
 
-  /** Picks a kind, the rarer of two of its situations, and one of their states. */
+  /**
+   * Picks a random kind, then the less used of two of its groups, and then one of that group's states.
+   */
   pick(): ModelNemesis {
     const { random } = this;
     const groups = [...random.pick([...this.#kinds.values()]).values()];
@@ -97,7 +115,10 @@ export class SavedStates {
     return random.pick(group.states);
   }
 
-  /** Lists the rare delayed messages, and all that resemble one which has made a difference. */
+  /**
+   * Lists the old messages worth delivering in a trial: delayed ones of a rare type, and any that
+   * resemble a message which the variant has handled differently from its base.
+   */
   listPromisingMessages({
     network: { delayed, delivered },
     execution: { nodes },
@@ -112,7 +133,10 @@ export class SavedStates {
   }
 }
 
-/** Returns a number for the message's term relative to the receiver's, and for whether that is a leader. */
+/**
+ * Encodes as one number whether the message's term is lower, equal or higher, and whether the receiver
+ * leads.
+ */
 const classifyDelivery = ({ term, role }: NodeState, message: Message): number =>
   2 * Math.sign(message.term - term) + Number(role === "leader");
 
@@ -131,12 +155,12 @@ function describeDifference({ node, input, result, baseResult, fields }: Differi
 }
 
 /**
- * Classifies a cluster as one member sees it, by the facts on which Raft's safety depends.
+ * Summarizes a cluster from one member's viewpoint, by the facts on which Raft's safety depends.
  *
- * @param sender - The member whose message the viewer has just got, or else the viewer itself.
- * @returns The size of the cluster, followed by one bit for each fact.
+ * @param sender - The member whose message the viewer has just received, or else the viewer itself.
+ * @returns A number whose bits are the size of the cluster, followed by one bit for each fact.
  */
-function classifySituation(nodes: readonly NodeState[], viewer: NodeState, sender: NodeState) {
+function computeCoverageKey(nodes: readonly NodeState[], viewer: NodeState, sender: NodeState) {
   const mostCommitted = findMostCommitted(nodes);
   const viewerEnd = lastIndex(viewer.log);
   const behind = nodes.filter(

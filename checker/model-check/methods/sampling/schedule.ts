@@ -36,7 +36,7 @@ export type ScheduleAction = {
   | PlainAction
   /** The member ticks until it sends a message or changes its role. */
   | { readonly kind: "timeout" }
-  /** It is a retry if the member has a pending read. */
+  /** A client reads. If the member already has a pending read, this retries it. */
   | { readonly kind: "read" }
   /** The member crashes or loses power, and starts again. Messages to it stay in flight. */
   | { readonly kind: "restart"; readonly writes?: number; readonly upgrades?: true }
@@ -52,8 +52,9 @@ type PlainAction = MemberAction & {
 };
 
 /**
- * The actions of the model for which the nemesis needs no move of its own. Any other action is a compile
- * error until nemesis/profile.ts gives it a move, so a new fault or request cannot go unsampled by mistake.
+ * The model's actions that need no operation of their own in the random search. Any other action is a
+ * compile error until nemesis/profile.ts gives it one, so a new fault or request cannot be left
+ * untested by mistake.
  */
 export type ActionWithoutMove =
   // A message may arrive at any time, any number of times, or never. That includes all partitions.
@@ -62,7 +63,7 @@ export type ActionWithoutMove =
   | ("pause" | "resume" | "missedTick" | "peersConnect" | "advance")
   // These are part of the moves "restart", "read", "timeout" and "pauseApply".
   | ("crash" | "losePower" | "retryRead" | "reportSnapshot" | "resumeApply")
-  // The search for traps takes these steps after a schedule.
+  // The search for unrecoverable states takes these steps after the schedule has ended.
   | ("stopFaults" | "notice");
 
 /** The initial state of a schedule, and the rules under which it runs. */
@@ -90,9 +91,9 @@ export class ScheduleState {
     readonly members: readonly Member[],
     /** What the clients have seen, if the scenario has reads. */
     readonly clients: ReadLinearizabilityState | undefined,
-    /** The time, if the schedule is timed. */
+    /** The members' clocks, if the schedule respects bounds on skew and delay. */
     readonly clocks: Clocks | undefined,
-    /** What the runner's invariants remember. */
+    /** What the invariants remember of earlier steps, such as the votes of each term. */
     readonly history: History,
     readonly lastTaken: TakenAction | null = null,
     /** The number of actions. */
@@ -117,7 +118,10 @@ export class ScheduleState {
   }
 }
 
-/** Returns a restart. In a rollout, half of them upgrade the member if it is old. */
+/**
+ * Returns a restart action. In a rolling upgrade, half of them also upgrade the member, if it is still
+ * old.
+ */
 export function drawRestart(
   member: NodeId,
   draw: number,

@@ -1,9 +1,9 @@
 /**
- * Draws the initial state of a random execution: its timers, terms, size, logs and membership.
+ * Generates the initial state of a random execution: its timers, terms, size, logs and membership.
  *
- * An execution has only a few dozen moves, so from an empty cluster it would never reach a bug that needs a
- * long log or a large term. Instead it may begin, for example, with four voters and a learner in term 65,533,
- * whose logs end at index 998, and of which the last one lags by 200 entries.
+ * An execution is short, so from an empty cluster it would never reach a bug that needs a long log or a
+ * large term. Instead it may begin, for example, with four voters and a learner in term 65,533, whose
+ * logs end at index 998, and of which the last one lags by 200 entries.
  */
 
 import { evenChancePercent, lowChancePercent, type Random } from "#checker/core/random.ts";
@@ -27,19 +27,20 @@ import type { Writable } from "#model/raft/update.ts";
 import { pickDefined } from "#traces/util/pick-defined.ts";
 import type { ScheduleStart } from "./schedule.ts";
 
-/** The executions to sample, and the seed that selects the sample. */
+/** Says which random executions to generate. */
 export interface SamplingOptions extends Sampling, Pick<ScheduleStart, "meetsKnownBugs"> {
   /** The bootstrap scenario on an asynchronous network that reorders messages. */
   readonly setup: ModelSetup;
   /**
-   * The sizes of clusters that also have long logs and every kind of request. If it is absent,
-   * executions start as `setup` does, and their only requests are writes.
+   * The cluster sizes to choose from. If this is set, the clusters also get long logs and every kind of
+   * request. Otherwise, executions start as `setup` does, and their only requests are writes.
    */
   readonly sizes?: readonly number[];
-  /** Whether `setup` has a scenario of the user's instead, of which nothing is drawn anew. */
+  /** True if `setup` holds a user's own scenario, which must be used unchanged. */
   readonly keepsScenario?: true;
 }
 
+/** The fault budgets that `sampledBudgets` need not list. */
 type BudgetSampledOtherwise =
   // A schedule has these events whatever their budget is.
   | ("crashes" | "restarts" | "partitions" | "heals" | "soloCampaigns")
@@ -47,7 +48,10 @@ type BudgetSampledOtherwise =
   // These depend on the variant (see `drawMembership`, check/suite/searches.ts and nemesis/profile.ts).
   | ("reconfigurations" | "powerLosses" | "inputs");
 
-/** The nemesis makes a move only if its budget is set, so a fault that is missing here is never sampled. */
+/**
+ * The nemesis injects a fault only if its budget is set. The type makes a new budget a compile error
+ * until it is listed here or above, so that it cannot be left untested.
+ */
 const sampledBudgets: Record<Exclude<BudgetName, BudgetSampledOtherwise>, 1> = {
   reads: 1,
   transfers: 1,
@@ -78,9 +82,11 @@ export const listNotableTerms = ({ variant }: ModelSetup): number[] => [
 ];
 
 /**
- * Draws a start. A budget of 1 in its scenario allows any number of requests of that kind.
+ * Generates an initial state. In its scenario, a budget of 1 allows any number of requests of that
+ * kind.
  *
- * @param isUnderLoad - Whether the window of appends is small, and servers may apply entries late.
+ * @param isUnderLoad - Whether a leader may have only one or two appends in flight, and servers may
+ *   apply entries late.
  */
 export function drawStart(
   options: SamplingOptions,
@@ -105,7 +111,8 @@ export function drawStart(
     drawLogs(scenario, drawTermOrIndex(setup, random), random);
     if (modelsMembership(setup.variant)) {
       if (isUnderLoad) scenario.appliesLate = true;
-      // Only a cluster whose membership can change tracks what it has applied, so load always needs that.
+      // The model tracks the applied index only if the membership can change, so applying late requires
+      // that.
       if (scenario.appliesLate || !random.chance(evenChancePercent))
         drawMembership(scenario, random);
     }
@@ -119,14 +126,20 @@ export function drawStart(
   };
 }
 
-/** Draws 0, a small number, or one just below a notable number, so that the execution crosses that. */
+/**
+ * Returns 0, a small number, or one just below a notable number, so that the execution crosses that
+ * boundary.
+ */
 function drawTermOrIndex(setup: ModelSetup, random: Random): number {
   const small = random.drawInteger(200);
   const nearlyNotable = random.pick(listNotableTerms(setup)) - random.drawInteger(5);
   return random.pick([0, small, nearlyNotable]);
 }
 
-/** No schedule stops a removed member, and with a module's inputs, any cluster can remove one. */
+/**
+ * Keeps removed members running if the module has custom inputs. Those can remove a member in any
+ * scenario, and a random execution never stops one.
+ */
 export const keepRemovedRunning = (setup: ModelSetup): ModelSetup =>
   findModule(setup.variant.rules)?.inputs
     ? { ...setup, scenario: { ...setup.scenario, removedMembers: "keep-running" } }
@@ -162,7 +175,8 @@ function drawLogs(scenario: Writable<Scenario>, end: number, random: Random): vo
 function drawMembership(scenario: Writable<Scenario>, random: Random): void {
   const ids = defaultMemberIdentities(scenario.members).map(({ node }) => node);
   const drawFew = (): number => random.pick([0, 1, 2, 2]);
-  // A sole voter commits an entry in the step that appends it, before any other member has it.
+  // Test power loss with a single voter too. It commits an entry in the step that appends it, before
+  // any other member has it.
   const hasSoleVoter = hasPowerLosses(scenario) && random.chance(lowChancePercent);
   const voterCount = hasSoleVoter ? 1 : Math.max(2, ids.length - drawFew());
 

@@ -1,10 +1,12 @@
 /**
- * Wraps a variant's step function, and notes what is unusual about its steps.
+ * Wraps a variant's step function, and notes which steps are unusual, so that the search can save the
+ * states after them.
  *
- * If the base is safe, every violation follows a step in which the variant differs from it. So the state
- * after such a step is worth saving, but that state exists only once the runner has finished the action. An
- * action can have several steps, such as the ticks of a timeout. The notes therefore collect here, until the
- * search reads them and calls `endAction`.
+ * If the base (the release that the variant modifies) is safe, every violation follows a step in which
+ * the variant differs from it. For example, the variant grants a vote that the base would refuse. The
+ * state after that is worth saving, but it exists only once the runner has finished the whole action,
+ * which can have several steps. So the observations collect here until the search reads them and calls
+ * `endAction`.
  */
 
 import { listDifferences } from "#checker/core/variant-steps/compare-steps.ts";
@@ -26,25 +28,32 @@ export interface DifferingStep extends StepFunctionCall {
 }
 
 export class StepWatcher {
-  // About the whole search
+  // Totals for the whole search
   steps = 0;
+  /** The steps in which the module's code behaved differently from the base. */
   differingSteps = 0;
-  /** The same, but a step also counts if only a rule that a module declares has changed it. */
+  /**
+   * Like `differingSteps`, but also counts the steps that differ only through a rule that the module
+   * declares.
+   */
   changedSteps = 0;
-  /** The first panic. An execution that does not test NoPanic only leaves out that step. */
+  /**
+   * The first panic. If NoPanic is not being tested, the runner skips a step that panics, so we keep it
+   * for the report.
+   */
   panic: string | null = null;
   hasAnsweredRead = false;
-  /** Whether the variant has answered a read that its base would not have answered in that way. */
+  /** True once the variant has served a read differently from its base. */
   hasChangedRead = false;
 
-  // About the current action
-  /** Its last step that has differed. */
+  // Observations about the current action
+  /** The action's last step in which the variant differed from its base. */
   difference: DifferingStep | null = null;
-  /** Names what else was unusual about it. The states with the same name are saved together. */
+  /** A label for anything else that was unusual. States with the same label are saved in one group. */
   rarity: string | null = null;
   /**
-   * Whether it may have broken an auxiliary invariant for so short a time that a test after the move would
-   * miss that: a leader has committed, or a differing step has changed a log.
+   * True if a leader has committed, or a differing step has changed a log. Either can break an
+   * auxiliary invariant so briefly that a check at the end of the operation would miss it.
    */
   isRisky = false;
 
@@ -55,12 +64,14 @@ export class StepWatcher {
     this.steps += 1;
     const result = unchecked(node, input, rules);
     this.panic ??= result.panic;
-    const answersRead = (result.readStates?.length ?? 0) > 0;
-    this.hasAnsweredRead ||= answersRead;
+    const servesRead = (result.readStates?.length ?? 0) > 0;
+    this.hasAnsweredRead ||= servesRead;
     this.isRisky ||= node.role === "leader" && result.node.commit > node.commit;
     this.rarity = describeRarity(node, result) ?? this.rarity;
 
-    // The coverage of a module is about its code alone, but the search is guided by its declared rules too.
+    // Compare with two references. `base` also obeys the module's declared rules, so it isolates the
+    // module's code, for the coverage report. `extended` does not, so it shows every change, which
+    // guides the search.
     const ofBase = base?.(node, input, rules) ?? result;
     const fromBase = listDifferences(result, ofBase);
     if (fromBase.length > 0) this.differingSteps += 1;
@@ -69,7 +80,7 @@ export class StepWatcher {
     const fields = extended ? listDifferences(result, baseResult) : fromBase;
     if (fields.length > 0) {
       this.changedSteps += 1;
-      this.hasChangedRead ||= answersRead && !isJsonEqual(result.readStates, baseResult.readStates);
+      this.hasChangedRead ||= servesRead && !isJsonEqual(result.readStates, baseResult.readStates);
       this.isRisky ||= result.node.log !== node.log;
       this.difference = { node, input, rules, result, baseResult, fields };
     }
@@ -81,14 +92,20 @@ export class StepWatcher {
     this.isRisky = false;
   }
 
-  /** An action that turns out not to be enabled never ends, so its steps may still be noted. */
+  /**
+   * Clears the observations. An action that turns out not to be enabled never reaches `endAction`, so
+   * it may have left some.
+   */
   forgetUnusualSteps(): void {
     this.difference = null;
     this.rarity = null;
   }
 }
 
-/** A step is unusual if it changes a module's own state, or sends a rare message. */
+/**
+ * Returns a label if a step changes a module's custom state or sends a rare message, and otherwise
+ * null.
+ */
 function describeRarity(before: NodeState, { node, sent }: RaftStepResult): string | null {
   if (before.own !== undefined) {
     const { own = {} } = node;

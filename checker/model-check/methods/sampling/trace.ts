@@ -1,4 +1,10 @@
-/** Turns a schedule into a run of the model, and records that as a trace (see ../record-run.ts). */
+/**
+ * Converts a failing random execution into a trace that can be saved and replayed.
+ *
+ * The random search takes shortcuts that a trace cannot. For example, it may deliver a message twice,
+ * or never. The model has an explicit action and a budget for each of these. So we run the execution
+ * again, make such actions explicit, and let ../record-run.ts take the same steps in the model.
+ */
 
 import { basename } from "node:path";
 
@@ -77,17 +83,21 @@ function followWhilePossible(
   return followRun(setup, [...(isTimed ? addLosses(setup, steps) : steps), ...crashes]);
 }
 
-/** Runs a schedule once more, and lists the model's steps. A message that will arrive again is a duplicate. */
+/**
+ * Runs an execution again, and lists the model's steps. A delivery whose message arrives again later
+ * becomes a "duplicate".
+ */
 export function listRunSteps(
   { runner: { start, rules }, execution }: FailingExecution,
   step: ConcreteTimeoutStepFunction,
 ): RunStep[] {
   const steps: RunStep[] = [];
-  // With the violated invariant, a timeout ends at the same tick as before, and a final panic is allowed.
+  // Keep testing the violated invariant, so that a timeout ends at the same tick as before, and a final
+  // panic is allowed.
   const properties = execution.violated === null ? [] : [execution.violated];
   new ScheduleRunner(start, step, properties, (each) => steps.push(each)).run(execution.schedule);
 
-  // Equal messages that arrive one after the other were then each sent on their own.
+  // If the variant's network never duplicates, equal messages must each have been sent separately.
   if (!supports(rules, "duplicates")) return steps;
   return steps.map(({ action, call }, i) =>
     action.kind === "deliver" && arrivesAgain(action.message, steps.slice(i + 1))
@@ -106,9 +116,11 @@ function arrivesAgain(message: Message, later: readonly RunStep[]): boolean {
 }
 
 /**
- * Inserts the losses of a timed schedule. There, an overdue message is simply never delivered. A trace does
- * not let its receiver tick until it is lost. So this follows the steps once with unlimited losses, and notes
- * where they are needed.
+ * Inserts explicit "lose" actions, for an execution with a bound on message delay.
+ *
+ * The search simply never delivers a message that is too old. But the model does not let the receiver
+ * tick until that message is gone. So we take the steps once with unlimited losses, and add a loss
+ * wherever a tick is blocked.
  */
 function addLosses(setup: ModelSetup, steps: readonly RunStep[]): RunStep[] {
   const { searchConfig, ...faulty } = allowFaults(setup, steps);

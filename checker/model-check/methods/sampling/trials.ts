@@ -1,12 +1,13 @@
 /**
- * Tries the continuations that would turn a latent fault into a violation.
+ * Defines the *trials*: short continuations of a random execution that turn hidden damage into a
+ * violation.
  *
- * Suppose that a leader has committed an entry that only it holds. No invariant is violated until a member
- * without that entry is elected, and random moves may well repair the logs first. So after each move, the
- * search looks for such a member, and elects it at once.
+ * Suppose that a leader has committed an entry that only it holds. No invariant is violated until a
+ * member without that entry is elected, and random operations may well repair the logs first. So after
+ * each operation, the search looks for such a member, and elects it at once.
  *
- * Each *trial* runs on a fork of the execution, whose actions `observer` sees. It returns that fork if an
- * invariant is violated, and otherwise discards it and returns null.
+ * Each trial runs on a fork of the execution, and reports its actions to `observer`. It returns that
+ * fork if an invariant is violated. Otherwise it discards the fork, and returns null.
  */
 
 import { maxBy } from "es-toolkit";
@@ -22,28 +23,30 @@ import { listSupporters, pickQuorum } from "./nemesis/groups.ts";
 import type { ModelNemesis, Observer } from "./nemesis/nemesis.ts";
 import { isRare, isWithin } from "./nemesis/network.ts";
 
-/** The first elections may only raise the candidate's term. */
+/** We try several elections, because the first ones may only raise the candidate's term. */
 const electionsPerTrial = 3;
 
-/** The most old messages that a trial repeats, and the most that follow from a late one. */
+/**
+ * Limits the old messages that a trial delivers, and the messages that it delivers in response to one.
+ */
 const maxTrialMessages = 8;
 
 /**
- * Tries each election that must not succeed, but has enough supporters: that of a member which lacks a
- * committed entry, and that of a second leader in a term.
+ * Tries each election that would violate safety and has enough voters: that of a member which lacks a
+ * committed entry, and that of a second leader in one term.
  */
 export function tryElections(nemesis: ModelNemesis, observer: Observer): ModelNemesis | null {
   const { nodes } = nemesis.execution;
   const mostCommitted = findMostCommitted(nodes);
   const leaders = nodes.filter(({ role }) => role === "leader");
   const leader = maxBy(leaders, ({ term }) => term);
-  const unaware = leader === undefined ? [] : nodes.filter(({ term }) => term < leader.term);
+  const inOlderTerm = leader === undefined ? [] : nodes.filter(({ term }) => term < leader.term);
 
   for (const node of nodes) {
     let supporters = lacksCommittedEntry(node, mostCommitted)
       ? listSupporters(nemesis, node)
       : null;
-    if (unaware.includes(node)) supporters ??= listSupporters(nemesis, node, unaware);
+    if (inOlderTerm.includes(node)) supporters ??= listSupporters(nemesis, node, inOlderTerm);
     if (supporters === null) continue;
 
     const trial = nemesis.fork(observer);
@@ -66,15 +69,18 @@ export function tryStaleRead(nemesis: ModelNemesis, observer: Observer): ModelNe
     (message) => message.to === lead && message.term === term && !isElectionType(message.type),
   );
 
-  // The read reaches the leader. Here and below, a module's own message may stand for any of etcd's.
+  // Get the read to the leader. Here and below, we assume that a custom message may play the role of
+  // any of etcd's.
   trial.act("read", id);
   if (id !== lead) trial.flush(({ type }) => type === "MsgReadIndex" || !isMessageType(type), 1);
 
-  // The leader may take an old response for a confirmation, or count a new one twice.
+  // Replay old replies and duplicate new requests. A buggy leader may count either toward the read's
+  // quorum.
   for (const message of oldMessages.slice(-maxTrialMessages)) trial.deliver(message);
   if (trial.random.chance(evenChancePercent)) network.send([...network.pending]);
 
-  // It gets real confirmations, but none from a later term, because that would depose it.
+  // Deliver the real heartbeats too, but not to a member in a later term, whose reply would make the
+  // leader step down.
   trial.flush(({ type, to }) => {
     const mayConfirm = type.startsWith("MsgHeartbeat") || !isMessageType(type);
     return type === "MsgReadIndexResp" || (mayConfirm && nodes[to - 1]!.term <= term);
@@ -99,8 +105,9 @@ function pickStaleReader({
 }
 
 /**
- * Asks whether a member answers a read although it cannot reach a group that could elect a leader. If it
- * does, that group elects one and commits, and the member is asked again.
+ * Tests whether a member serves a read while it cannot reach a group that is large enough to elect a
+ * leader. If it does, that group elects one and commits an entry, and the member's next read may be
+ * stale.
  */
 export function tryMinorityRead(nemesis: ModelNemesis, observer: Observer): ModelNemesis | null {
   const { random } = nemesis;
@@ -110,26 +117,28 @@ export function tryMinorityRead(nemesis: ModelNemesis, observer: Observer): Mode
   if (nodes[lead - 1]?.role !== "leader") return null;
 
   const others = nodes.filter((node) => node.id !== id && node.id !== lead);
-  const rival = random.shuffle(others).find((node) => listSupporters(nemesis, node, others));
-  if (rival === undefined) return null;
-  const group = pickQuorum(nemesis, rival.id, listSupporters(nemesis, rival, others)!);
+  const candidate = random.shuffle(others).find((node) => listSupporters(nemesis, node, others));
+  if (candidate === undefined) return null;
+  const group = pickQuorum(nemesis, candidate.id, listSupporters(nemesis, candidate, others)!);
 
   const trial = nemesis.fork(observer);
-  const isAnswered = readWithout(trial, id, group);
-  if (isAnswered && elect(trial, rival.id, group)) {
+  const isServed = readWithout(trial, id, group);
+  if (isServed && elect(trial, candidate.id, group)) {
     trial.flush(({ to }) => group.includes(to));
     readWithout(trial, id, group);
   }
   return trial.execution.violated === null ? null : trial;
 }
 
-/** Gives a member a read, of which a group hears nothing. Returns whether the read is answered. */
+/**
+ * Gives a member a read, and delays all messages to `group`. Returns whether the read is served anyway.
+ */
 function readWithout(trial: ModelNemesis, reader: NodeId, group: readonly NodeId[]): boolean {
   trial.network.delayPending();
   trial.act("read", reader);
   trial.flush(({ to }) => !group.includes(to), 4 * trial.rules.members.length);
-  const loop = trial.execution.members[reader - 1]!.serverReads;
-  return loop !== undefined && listOpenRequests(loop).length === 0;
+  const serverReads = trial.execution.members[reader - 1]!.serverReads;
+  return serverReads !== undefined && listOpenRequests(serverReads).length === 0;
 }
 
 /**

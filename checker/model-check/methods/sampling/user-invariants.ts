@@ -1,9 +1,10 @@
 /**
  * Tests a user's invariants on the steps of a random execution.
  *
- * Such an invariant may read any field of a member, such as its `inbox`. A schedule has no inbox and spends no
- * budget, so its views only approximate those of a trace. A violation therefore counts only once its trace shows
- * it too (trace.ts).
+ * Such an invariant may read any field of a member, for example to assert that its `inbox` never holds
+ * two snapshots. But the random search keeps no inboxes and counts no fault budgets, so we can only
+ * approximate what the invariant would see in a trace. A violation therefore counts only once its trace
+ * confirms it (trace.ts).
  */
 
 import { sortBy } from "es-toolkit";
@@ -29,7 +30,7 @@ type ViewedState = Pick<ScheduleState, "members" | "lastTaken" | "clocks">;
 
 export class UserInvariantMonitor {
   readonly #cluster;
-  /** It stays as it is in the initial state. */
+  /** The shared state, such as the fault budgets. We always show its initial value. */
   readonly #environment;
 
   constructor({ scenario, variant }: ModelSetup, initialEnvironment: ClusterEnvironment) {
@@ -37,7 +38,10 @@ export class UserInvariantMonitor {
     this.#environment = toStrictEnvironmentView(initialEnvironment);
   }
 
-  /** Returns the first of the user's invariants among `properties` that a step of member `i` violates. */
+  /**
+   * Returns the first user invariant in `properties` that is violated by a step of the member at index
+   * `i`.
+   */
   findViolated(
     properties: readonly ClusterInvariant[],
     before: ViewedState,
@@ -61,7 +65,9 @@ export class UserInvariantMonitor {
   }
 }
 
-/** Lists the messages to a member that have not arrived, and still can. */
+/**
+ * Lists the messages to a member that have not arrived yet, and have not exceeded the maximum delay.
+ */
 function buildInbox({ lastTaken, clocks }: ViewedState, id: NodeId): InFlightMessage[] {
   const delivered = new Set<Message>();
   const undelivered: Message[] = [];

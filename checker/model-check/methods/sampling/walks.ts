@@ -1,4 +1,9 @@
-/** Takes unguided random steps in the cluster's own model. */
+/**
+ * Takes a weighted random walk through the model: in each state, it picks one of the enabled steps.
+ *
+ * Unlike the guided search (random-search.ts), it does not aim at any violation. The weights only keep
+ * the cluster busy with normal work. For example, a delivery is 24 times as likely as a crash.
+ */
 
 import { memoize, sumBy } from "es-toolkit";
 

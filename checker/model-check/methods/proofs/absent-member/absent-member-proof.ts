@@ -1,6 +1,9 @@
 /**
- * Decides the properties that hold if the leader never changes, with the proof that a partitioned
- * or restarting ("absent") member cannot disrupt the leader (see methods/proofs/absent-member/).
+ * Defines the method that proves that one faulty follower (the *absent member*) cannot disrupt the
+ * leader. absent-member.ts has the proof, and this file turns its result into findings.
+ *
+ * If the leader never changes, several properties follow at once. For example, the leader is stable,
+ * and the worst case for the number of election rounds is 0.
  */
 
 import { formatCountWithNoun } from "#traces/util/format.ts";

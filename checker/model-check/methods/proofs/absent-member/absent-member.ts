@@ -69,10 +69,13 @@ interface AbsentMemberProof {
   readonly explored: ClusterSearchResult;
 }
 
-/** The budgets of retries and expiries have no effect without reads and free timers. */
+/**
+ * The model features that the proof covers. The last two are harmless, because those budgets have no
+ * effect without reads and free timers.
+ */
 const coveredFeatures: readonly Feature[] = [
   ...featureGroups.memberFaults,
-  // The proof lets faults strike in any role, which only adds executions.
+  // The proof injects faults into leaders too, which only adds executions.
   "sparesLeaders",
   ...featureGroups.messageFaults,
   "proposals",
@@ -96,7 +99,10 @@ const coveredFeatures: readonly Feature[] = [
  */
 const maxNodes = 50_000;
 
-/** The entries that a log may gain beyond the writes. A log that grows with each tick reaches `maxNodes` too slowly. */
+/**
+ * How many entries a log may gain beyond the writes. A log that grows on every tick would take too long
+ * to hit `maxNodes`.
+ */
 const maxExtraEntries = 3;
 
 /** The timed search encodes a suspicious edge as a term change, which this invariant detects. */
@@ -175,6 +181,10 @@ function assertNoDisruption(explored: ClusterSearchResult): void {
     throw new ProofFailure("it cannot rule out an endless exchange of messages between two ticks");
 }
 
+/**
+ * Builds the automaton (steps 1 and 2), and gives up if it is unbounded or the absent member may
+ * disrupt the leader.
+ */
 async function buildAutomaton(automaton: MemberTimingAutomaton, limits: Limits): Promise<void> {
   const ends = automaton.cluster.initial[0].localStates.map(({ node }) => lastIndex(node.log));
   const maxIndex = Math.max(...ends) + automaton.maxWrites + maxExtraEntries;

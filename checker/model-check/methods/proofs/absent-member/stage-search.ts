@@ -37,7 +37,7 @@ export interface LocalTransition {
   readonly sent: readonly { readonly receiver: MemberIndex; readonly input: InputNumber }[];
 }
 
-/** The transitions that leave a stage, grouped by the stage to which they lead. */
+/** The transitions that leave a stage, grouped by the stage that they lead to. */
 type StageExits = Map<string, LocalTransition[]>;
 
 /** Lists the results of an input at a node, after the given number of writes. */
@@ -70,7 +70,7 @@ export class StageSearch {
    * Collects the transitions that leave the stage in `exits`.
    */
   *#close(stage: ProofStage, exits: StageExits): Generator<void> {
-    // Sets keep their order, so the inputs that a node has not had yet are those after this count.
+    // A Set keeps its insertion order, so this count tells which inputs a node has not been given yet.
     const appliedInputCounts = new Map<StageNodeNumber, number>();
     let sizeBefore: number;
     do {
@@ -133,7 +133,10 @@ function addTransition(stage: ProofStage, transition: LocalTransition, exits: St
   }
 }
 
-/** Returns the stage to which a group of exits leads. The other members keep their nodes, and all keep their inputs. */
+/**
+ * Returns the stage that a group of exits leads to. Only the acting member's nodes change, and all
+ * inputs stay available.
+ */
 function enterNextStage(stage: ProofStage, transitions: readonly LocalTransition[]): ProofStage {
   const { member, log, isWrite } = transitions[0]!;
   const inputs = stage.inputs.map((known) => new Set(known));

@@ -1,10 +1,12 @@
 /**
- * The members as the term-by-term search (term-search.ts) sees them: each is a set of possible Raft
- * states (*nodes*), and has a set of messages as its inbox. One search shares these caches across all terms.
+ * Represents the members for the term-by-term search (term-search.ts). There, a member is a set of
+ * possible Raft states (*nodes*), and its inbox is a set of messages. One search shares this class and
+ * its caches across all terms.
  *
  * Only member 1 can lead, and the others are interchangeable. So they all take their steps under ID 2,
- * and a closure that was computed for one serves the rest. For example, member 3 gets an append that is
- * addressed to ID 2, and answers under that ID. `route` then restores 3 as the sender of the answer.
+ * and the states that were computed for one are reused for the rest. For example, member 3 gets an
+ * append that is addressed to ID 2, and replies under that ID. `route` then restores 3 as the sender of
+ * the reply.
  */
 
 import { asNodeId, type NodeId } from "#model/raft/ids.ts";
@@ -31,7 +33,7 @@ export class AbstractMembers {
   readonly pairChecker: PairChecker;
   readonly #closureBuilder: ClosureBuilder;
 
-  /** @param start - The state from which executions start. By default, all logs are empty. */
+  /** @param start - The initial state. By default, all logs are empty. */
   constructor(
     readonly protocol: AbstractProtocol,
     private readonly cuts: Cuts,
@@ -42,13 +44,19 @@ export class AbstractMembers {
     this.#closureBuilder = new ClosureBuilder(protocol.rules, this.transitions, this.sets);
   }
 
-  /** If this is not null, the closures so far may be incomplete. */
+  /**
+   * The first assumption of the proof that has failed. Unless it is null, the results of `close` may be
+   * incomplete.
+   */
   get brokenAssumption(): BrokenAssumption | null {
     if (this.#closureBuilder.hasTooManyNodes) return { name: "finiteState" };
     return this.transitions.brokenAssumption;
   }
 
-  /** Returns the nodes with which a member starts a term: one for each commit index up to `commit`. */
+  /**
+   * Returns the nodes in which a member can enter a term: one for each commit index up to `commit`, and
+   * for each vote that it may already have cast.
+   */
   startNodes(id: NodeId, { log, commit }: LogAndCommitIndex): NodeSet {
     const { rules } = this.protocol;
     const sharedId = toSharedId(id);
@@ -67,7 +75,10 @@ export class AbstractMembers {
     return this.sets.of(nodes.map((node) => this.transitions.nodes.idOf(node)));
   }
 
-  /** Returns all that a member can reach from `start` without changing its log. */
+  /**
+   * Returns the *closure* of `start`: all nodes that a member can reach from there without changing its
+   * log.
+   */
   readonly close = memoizeByIds((start: NodeSet, inbox: MessageSet): Closure =>
     this.#closureBuilder.build(start, inbox),
   );

@@ -1,14 +1,14 @@
 /**
- * Computes the steps of the abstraction with the real step function.
+ * Computes the steps of the term-by-term search's abstraction, by running the real step function.
  *
- * An abstract node stands for every member with any timer values and any value of a module's `own`
- * state. Most steps depend on none of these, so the step function is run once, on a representative.
- * Once a kind of step is seen to depend on one of them, the abstraction is refined: steps of that
- * kind are run in every variation, and have the union of the outcomes.
+ * An abstract node omits the timers and a module's custom state (`own`), and stands for any member.
+ * Most steps depend on none of these, so we run the step function once, with default values. Once a
+ * kind of step is seen to depend on one of them, the abstraction is *refined*: steps of that kind are
+ * run with every value, and have the union of the outcomes.
  *
- * For example, in some module member 3 never grants a vote. A real step of member 3 then matches no step of
- * the abstraction, so counterpart.ts calls `refine`. From then on, every MsgVote is run under every
- * assignment of IDs, and the search sees both a granted and a refused vote.
+ * For example, in some module member 3 never grants a vote. A real step of member 3 then matches no
+ * step of the abstraction, so counterpart.ts calls `refine`. From then on, every MsgVote is run under
+ * every assignment of IDs, and the search sees both a granted and a refused vote.
  */
 
 import { uniqWith } from "es-toolkit";
@@ -50,9 +50,12 @@ import {
 export interface Variation {
   /** The real IDs of the members. By default, they are those of the abstraction. */
   readonly ids?: MemberPermutation | undefined;
-  /** A module's own state. By default, it has its initial value. */
+  /** A module's custom state. By default, it has its initial value. */
   readonly own?: VariantModuleState | undefined;
-  /** A call whose timers, timer settings and draws are used. By default, the timer has expired. */
+  /**
+   * A real call from which to copy the timers, their settings and the random timeouts. By default, the
+   * timer has expired.
+   */
   readonly timersFrom?: StepFunctionCall | undefined;
 }
 
@@ -75,7 +78,10 @@ export class AbstractProtocol {
   refinements = 0;
   /** Whether a kind of step has too many variations, so that its outcomes are incomplete. */
   hasTooManyVariations = false;
-  /** The values of a module's own state that any step has produced. `undefined` stands for the initial one. */
+  /**
+   * The values of a module's custom state that any step has produced. `undefined` stands for the
+   * initial one.
+   */
   readonly ownValues: (VariantModuleState | undefined)[] = [undefined];
   /** Every permutation of the members. The first one changes nothing. */
   readonly renamings: readonly MemberPermutation[];
@@ -118,7 +124,10 @@ export class AbstractProtocol {
     return uniqWith(outcomes, isSameOutcome);
   }
 
-  /** Runs steps of the same kind as `input` in `variation`, and in all variations like it. */
+  /**
+   * Records that steps of the same kind as `input` depend on the parts that the variation sets, so that
+   * `listOutcomes` varies those.
+   */
   refine(input: InputWithoutTimeoutDraws, { ids, own, timersFrom }: Variation): void {
     const kind = kindOf(input);
     const known = this.#dependencies.get(kind) ?? {
@@ -205,6 +214,10 @@ export class AbstractProtocol {
     }
   }
 
+  /**
+   * Remembers a node's custom state. If any kind of step depends on that state, a new value counts as a
+   * refinement.
+   */
   recordOwnValue({ own }: NodeState): void {
     if (own === undefined) return;
     const key = JSON.stringify(own);
@@ -228,7 +241,8 @@ export class AbstractProtocol {
       );
     }
 
-    // A module may raise its term by more than 1.
+    // A module may raise its term by more than 1. Shift the terms back, so that the new one is the
+    // current term.
     const skipped = last.node.term - currentTermPlaceholder;
     if (skipped <= 0) return last;
     return relabelResult(last, {

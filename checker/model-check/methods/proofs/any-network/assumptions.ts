@@ -1,13 +1,13 @@
 /**
- * The assumptions of the term-by-term search (term-search.ts), and what to tell a user whose rules break
- * one. For example:
+ * Lists the assumptions of the term-by-term search (term-search.ts), and explains to a user how their
+ * variant breaks one. For example:
  *
  *     the rules violate the assumption that terms never decrease, and a message carries its sender's
  *     term. When a follower in term 5 receives MsgHeartbeat of term 4, it changes its term. Ignore
  *     messages of older terms, or add --scenario to check only a scenario, or …
  *
- * The checks only look at what the step function did, and read no rule flag, so they apply to any code.
- * counterpart.ts checks `simulation`.
+ * The checks look only at what the step function did, and never at the variant's flags, so they apply
+ * to any code. The assumption `simulation` is checked in counterpart.ts.
  */
 
 import { uniq } from "es-toolkit";
@@ -53,7 +53,10 @@ export const obeysTermOrder = (before: NodeState, { node, sent }: RaftStepResult
   node.term >= before.term &&
   sent.every((message) => isAssumedAlwaysInFlight(message) || message.term === node.term);
 
-/** The rules from which it follows that one member leads a term, and only once (see step-rules.ts). */
+/**
+ * The rules that together imply that each term has at most one leader, who is elected only once (see
+ * step-rules.ts).
+ */
 const votingRules = [recordsVotes, campaignsOnce, needsMajorityOfVotes];
 
 export const obeysVotingRules = ({ members }: RaftRules, step: MonitoredStep): boolean =>

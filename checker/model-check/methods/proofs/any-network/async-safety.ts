@@ -5,8 +5,7 @@
  * The search runs each step with one choice of member IDs, timers and module state. That is not enough
  * for a module in which, for example, member 3 votes differently. When a test finds such a step, the
  * abstraction is *refined* to run that kind of step with every choice (abstract-protocol.ts). A search
- * from before a refinement may have missed steps, so the proof is:
- *
+ * from before a refinement may have missed steps, so the proof is a loop:
  * 1. Test the steps of random executions. This finds most refinements before any search is wasted.
  * 2. Search the abstraction.
  * 3. Test generated variations of the steps that the search has taken.
@@ -43,7 +42,9 @@ export interface AsyncSafetyRequest extends SamplingOptions {
   readonly properties: readonly ClusterInvariant[];
   /** How many entries a log may have beyond the longest initial one. */
   readonly maxEntries: number;
-  /** The initial state of `setup`, with that same bound. By default, all logs are empty. */
+  /**
+   * The initial state of `setup`, prepared with the same `maxEntries`. By default, all logs are empty.
+   */
   readonly start?: ScenarioStart;
   readonly step: ConcreteTimeoutStepFunction;
   readonly moduleCode?: ModuleCodeStatus | undefined;
@@ -59,7 +60,10 @@ interface SearchOutcome {
 }
 
 export interface AsyncSafetyOutcome extends SearchOutcome {
-  /** Whether the suspicion comes from a random execution instead. That may exceed the faults of its scenario. */
+  /**
+   * True if the violation was seen in a random execution, and not in the abstraction. It is still
+   * unconfirmed, because that execution may have more faults than the scenario allows.
+   */
   readonly isSeenInExecution?: true;
   /** The invariants that no abstract state exercises, for example because no leader is ever elected. */
   readonly vacuous: readonly ClusterInvariant[];
@@ -68,7 +72,7 @@ export interface AsyncSafetyOutcome extends SearchOutcome {
   readonly brokenAssumption: BrokenAssumption | null;
   /** The kinds of step that a module was seen to change only for logs beyond `maxEntries`. */
   readonly unsearchedChanges: readonly string[];
-  /** Whether a module's own state takes too many values to try them all. */
+  /** Whether a module's custom state takes too many values to try them all. */
   readonly hasTooManyOwnValues: boolean;
 }
 
@@ -76,18 +80,22 @@ export interface AsyncSafetyOutcome extends SearchOutcome {
 const auditSize = { realSteps: 7500, generatedSteps: 15_000 };
 
 /**
- * The part of those steps that the built-in rules get. For them, the assumption also follows from
- * reading the code, and the project's tests take the whole sample with random rules.
+ * The fraction of those steps that we test for the built-in rules. They need fewer, because their code
+ * is known to meet the assumption, and the project's own tests run the full number.
  */
 const builtInAuditShare = 0.2;
 
 /**
- * The part of the generated steps that follow a search which has missed some of a module's code. Those steps do not
- * count as running it, so the proof will be rejected, unless one of them leads to a refinement and another search.
+ * The fraction of the generated steps that we test if the search has not run all of a module's code.
+ * The proof will then be rejected, unless one of these steps leads to a refinement and another search,
+ * so more would be wasted.
  */
 const partialAuditShare = 0.1;
 
-/** Elections may rarely succeed, so random executions get this many times as long to exercise an invariant. */
+/**
+ * Elections may rarely succeed, so we run this many times as many random steps while an invariant is
+ * still unexercised.
+ */
 const unexercisedAuditShare = 3;
 
 /** The search goes on for this many states after a violation, to find those of other invariants. */
@@ -113,12 +121,13 @@ export async function checkAsyncSafety(
   if (violated !== null)
     return { ...withoutSearch, suspected: [violated], isSeenInExecution: true };
 
-  // The search combines any value of `own` with any log, so an index there would raise false suspicions.
+  // The search combines any value of `own` with any log, so a term or an index there would cause
+  // spurious violations.
   const field = runWithoutCoverage(() => audit.findNumberedOwnField());
   if (field !== undefined)
     throw new ProofFailure(`it does not cover the term or index in own.${field}`, "inapplicable");
 
-  // This ends, because too many refinements count as a broken assumption.
+  // This loop ends, because too many refinements count as a broken assumption.
   for (;;) {
     const refinementsBefore = protocol.refinements;
     const outcome = await searchAndAudit(request, audit, limits);
@@ -145,8 +154,11 @@ const getAuditShare = ({ step }: AsyncSafetyRequest): number =>
   step === stepNodeUnfrozen ? builtInAuditShare : 1;
 
 /**
- * From empty logs, random searches accompany the proof. In a scenario none does, so these executions also test
- * the invariants. Many of them exceed the bound on logs, and a violation there must not go unmentioned.
+ * Takes step 1: tests the steps of random executions.
+ *
+ * In a scenario, these executions also test the invariants. Many of them exceed the proof's bound on
+ * logs, and a violation there must be reported. From empty logs that is unnecessary, because a separate
+ * random search runs too.
  *
  * @returns The first invariant that an execution has violated, or null.
  */
@@ -155,20 +167,20 @@ async function auditRandomExecutions(
   audit: SimulationAudit,
   limits: Limits,
 ): Promise<ClusterInvariant | null> {
-  const usualSteps = auditSize.realSteps * (request.maxEntries * request.effort);
+  const stepBudget = auditSize.realSteps * (request.maxEntries * request.effort);
   const invariants = request.start === undefined ? [] : request.properties;
   for (const { states } of generateExecutions(request, audit.testRealStep, invariants)) {
     const { nodes, violated } = states.at(-1)!;
     if (violated !== null) return violated;
     audit.noteExercised(nodes);
     const share = audit.unexercised.length > 0 ? unexercisedAuditShare : getAuditShare(request);
-    if (audit.steps >= usualSteps * share || audit.brokenAssumption !== null) break;
+    if (audit.steps >= stepBudget * share || audit.brokenAssumption !== null) break;
     if ((await limits.poll()) !== null) break;
   }
   return null;
 }
 
-/** Takes steps 2 and 3 once. */
+/** Takes steps 2 and 3 of the loop at the top of this file, once. */
 async function searchAndAudit(
   request: AsyncSafetyRequest,
   audit: SimulationAudit,
@@ -205,10 +217,11 @@ async function searchAbstraction(
   let stopReason: StopReason | null = null;
 
   for (const state of search.run()) {
-    // After any other broken assumption the search goes on, since it may still raise a suspicion.
-    const mayNotEnd =
+    // Stop if the state space may be infinite. After any other broken assumption we go on, since a
+    // violation would be more useful.
+    const mayRunForever =
       members.brokenAssumption?.name === "finiteState" || members.protocol.hasTooManyVariations;
-    if (mayNotEnd) break;
+    if (mayRunForever) break;
 
     violated |= state.suspected;
     if ((violated & asked) !== 0)
@@ -222,17 +235,17 @@ async function searchAbstraction(
   return { suspected: listInvariants(violated), stopReason, states, frontier };
 }
 
-/** Returns the limit that has stopped the tests, or null if they have ended by themselves. */
+/** Takes step 3. Returns the limit that stopped the tests, or null if they ended by themselves. */
 async function auditGeneratedSteps(
   request: AsyncSafetyRequest,
   audit: SimulationAudit,
   members: AbstractMembers,
   limits: Limits,
 ): Promise<StopReason | null> {
-  const usualSteps = auditSize.generatedSteps * (request.maxEntries * request.effort);
+  const stepBudget = auditSize.generatedSteps * (request.maxEntries * request.effort);
   const share =
     request.moduleCode?.hasAllRun() === false ? partialAuditShare : getAuditShare(request);
-  const tests = audit.testGeneratedSteps(members.transitions.steps, usualSteps * share);
+  const tests = audit.testGeneratedSteps(members.transitions.steps, stepBudget * share);
   while (findBrokenAssumption(audit, members) === null) {
     // A line of a module that only a generated step runs must not count as checked.
     if (runWithoutCoverage(() => tests.next()).done === true) break;

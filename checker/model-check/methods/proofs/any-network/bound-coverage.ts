@@ -1,7 +1,11 @@
 /**
- * Detects a change to the protocol that the bound on log length hides from the term-by-term search.
- * If a step function differs from the built-in one only when logs exceed the bound, the search
- * verifies the built-in step, and says nothing about the change.
+ * Detects a change to the protocol that the term-by-term search misses because it bounds the length of
+ * the logs.
+ *
+ * For example, a module handles an append differently only if the log has more than five entries. With
+ * a bound of two, the search would verify just the built-in behavior, and wrongly suggest that the
+ * change is safe. So we compare each tested step with the built-in one, and report the kinds of step
+ * that differ only beyond the bound.
  */
 
 import type { StepFunctionCall } from "#model/raft/inputs.ts";
@@ -35,7 +39,8 @@ export class BoundCoverage {
 
 /** Returns the smallest bound on log length with which the search can take a step. */
 export function countEntries({ node, input, result }: StepFunctionCall): number {
-  // The search checks the election of a member whose log is full.
+  // The search also checks the election of a member whose log is full, so the new leader's first entry
+  // does not count.
   const isElection = result.node.role === "leader" && node.role !== "leader";
   return Math.max(
     lastIndex(node.log),

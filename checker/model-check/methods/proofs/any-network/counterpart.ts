@@ -53,8 +53,8 @@ interface TranslatedStep {
 }
 
 /**
- * Looks for the counterpart of a concrete step. If it exists only with member IDs, timers or module state
- * that the abstraction does not try yet, this refines `protocol` so that it does.
+ * Looks for the counterpart of a concrete step. If it exists only with member IDs, timers or module
+ * state that the abstraction does not try yet, this refines `protocol` so that it does.
  *
  * @param ids - For each member of the abstraction, the index of the concrete member that it stands for.
  * @returns Whether the step now has a counterpart.
@@ -70,6 +70,7 @@ export function ensureCounterpart(
   if (isIdleOrStepsDown(step, rules)) return true;
 
   const variation: Variation = { ids, own: call.node.own, timersFrom: call };
+  // A spontaneous input is one that the search applies at any time, such as a tick or a write.
   const spontaneous = listSpontaneousInputs(step.source, rules);
   const { received } = step;
   if (received === null || !isDeliveredBySearch(received)) {
@@ -147,13 +148,16 @@ function isIdleOrStepsDown(step: TranslatedStep, rules: RaftRules): boolean {
   return covers(stepWithoutOutput(asLeaderlessFollower(source, rules)), step);
 }
 
-/** The search does not deliver other messages, so those may do only what a node can do by itself. */
+/**
+ * Tests whether the search delivers a message. Any other may do only what a node can do spontaneously.
+ */
 const isDeliveredBySearch = (message: Message): boolean =>
   message.term === currentTermPlaceholder && !isAssumedAlwaysInFlight(message);
 
 /**
- * Returns the input that most likely gives a counterpart, which is tried first. A forwarded write acts
- * as a local one does. Any other delivery may be the pre-vote that ends a campaign, which is one tick here.
+ * Returns the input that most likely gives a counterpart, so that it can be tried first. A forwarded
+ * write acts like a local one. Any other delivery may be the pre-vote that completes a campaign, and
+ * the search models a whole campaign as one tick.
  */
 function guessSpontaneousInput(
   { input }: StepFunctionCall,
@@ -166,14 +170,17 @@ function guessSpontaneousInput(
 }
 
 /**
- * Lists the inputs by which the search would deliver a message, for each part that its sender may play.
- * Each of these lists must contain a counterpart. A vote request may come from the term's leader, and is
- * then delivered as it is. It may also come from a rival, for which the search has two stand-ins.
+ * Lists the inputs by which the search would deliver a message, once for each role that its sender may
+ * have. Each list must contain a counterpart.
+ *
+ * A vote request may come from the term's leader, and is then delivered unchanged. It may also come
+ * from a competing candidate, whose requests the search replaces with two extreme ones
+ * (`listCompetingVoteRequests`).
  */
 function listDeliveriesBySender(node: NodeState, message: Message): InputWithoutTimeoutDraws[][] {
-  const asItIs = [createDeliveryInput(message)];
-  if (message.type !== "MsgVote") return [asItIs];
-  return [asItIs, listCompetingVoteRequests(node, message.from).map(createDeliveryInput)];
+  const unchanged = [createDeliveryInput(message)];
+  if (message.type !== "MsgVote") return [unchanged];
+  return [unchanged, listCompetingVoteRequests(node, message.from).map(createDeliveryInput)];
 }
 
 const hasCounterpart = (

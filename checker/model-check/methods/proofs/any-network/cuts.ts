@@ -46,7 +46,10 @@ export class Cuts {
     this.starts = toSortedIndexes(union(ends, [...predecessors, ...successors]));
   }
 
-  /** Tests the assumption `cuts`: if the node and the message of a step keep to the cuts, so does its result. */
+  /**
+   * Tests the assumption `cuts`: if all indexes in a step's node and message are cuts, so are those in
+   * its result.
+   */
   areKeptBy(step: {
     node: NodeState;
     input: InputWithoutTimeoutDraws;
@@ -62,7 +65,10 @@ export class Cuts {
     return this.#moveStart(input, (_lowerCut, upperCut) => upperCut - 1);
   }
 
-  /** Does the opposite: an append that begins within a gap then begins anywhere in that gap. */
+  /**
+   * The reverse of {@link toSearchedInput}: moves the start of such an append to a random index of its
+   * gap.
+   */
   toAnyInput<Input extends InputWithoutTimeoutDraws>(input: Input, random: Random): Input {
     return this.#moveStart(
       input,
@@ -86,7 +92,7 @@ export class Cuts {
 
   #areKept({ log, commit, progress }: NodeState, messages: readonly Message[]): boolean {
     const { base, runs } = log;
-    // A rejection names the index at which an append began. It only affects flow control.
+    // Exempt a rejection. It names the index at which an append began, which affects only flow control.
     const endsAtCuts = (message: Message): boolean =>
       message.reject ||
       (this.#isCut(message.commit) &&

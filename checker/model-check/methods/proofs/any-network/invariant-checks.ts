@@ -33,12 +33,13 @@ export const selectInvariantsAsBitmask = (
 export const listInvariants = (mask: InvariantBitmask): ClusterInvariant[] =>
   safetyProperties.filter((_, i) => (mask & (1 << i)) !== 0);
 
-/** Numbers an *observation*, which is the part of a node that state invariants read. */
+/** Identifies an *observation*, which is the part of a node that state invariants read. */
 type ObservationNumber = number;
 
 /**
- * Hides a member's ID and vote, and makes all non-leaders alike, which leaves fewer pairs to check.
- * `SafetyDefinition` in invariants.ts keeps a state invariant from depending on any of that.
+ * Hides a member's ID and vote, and makes all non-leaders followers, which leaves fewer pairs to check.
+ * That is safe because `SafetyDefinition` in invariants.ts keeps a state invariant from depending on
+ * any of it.
  */
 export function hideUnreadFields(member: ObservableMemberState): ObservableMemberState {
   const role = member.role === "leader" ? "leader" : "follower";

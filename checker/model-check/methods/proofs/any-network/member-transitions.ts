@@ -108,10 +108,11 @@ export class MemberTransitions {
   readonly listSpontaneous = memoizeByIds((source: NodeNumber): readonly MemberTransition[] => {
     const { rules } = this.protocol;
     const node = this.nodes.valueOf(source);
-    const rivals = listCompetingCampaignMessages(node, rules).map(createDeliveryInput);
-    const inputs = [...listSpontaneousInputs(node, rules), ...rivals];
+    const competingInputs = listCompetingCampaignMessages(node, rules).map(createDeliveryInput);
+    const inputs = [...listSpontaneousInputs(node, rules), ...competingInputs];
 
     const transitions = inputs.flatMap((input) => this.#applyInput(source, input));
+    // Any node may step down at any time, and a leader may send any slice of its log.
     transitions.push({
       target: this.nodes.idOf(asLeaderlessFollower(node, rules)),
       sent: [],
@@ -146,6 +147,7 @@ export class MemberTransitions {
     return transitions;
   }
 
+  /** Returns the name of the first assumption of term-search.ts that a step breaks, or null. */
   #findBrokenAssumption(step: AuditedCall): BrokenAssumption["name"] | null {
     const { protocol } = this;
     const { rules } = protocol;
@@ -169,7 +171,7 @@ export class MemberTransitions {
     if (!obeysTermOrder(before, result)) return "termOrder";
     if (!obeysVotingRules(rules, nodeStep) || sendsBetweenFollowers(result)) return "oneLeader";
     if (!copiesEntries.isObeyed(nodeStep, rules.members)) return "copiedEntries";
-    if (!isRivalLeader(result.node) && !this.cuts.areKeptBy(step)) return "cuts";
+    if (!isCompetingLeader(result.node) && !this.cuts.areKeptBy(step)) return "cuts";
     return null;
   }
 
@@ -181,8 +183,9 @@ export class MemberTransitions {
 
     if (after.term !== currentTermPlaceholder) return { target: source, sent: [], violated };
     // The search of this term with another leader covers what follows (step 4 in term-search.ts).
-    if (isRivalLeader(after)) return null;
-    // A step that leaves the cuts has already failed the proof, and could lead to a state for every index.
+    if (isCompetingLeader(after)) return null;
+    // Do not explore beyond the bound on logs. Nor beyond the cuts: such a step has already failed the
+    // proof, and could lead to a state for every index.
     if (lastIndex(after.log) > this.cuts.maxIndex || !this.cuts.areKeptBy(step)) {
       const isElection = after.role === "leader" && before.role !== "leader";
       if (!isElection) return null;
@@ -202,14 +205,20 @@ function findViolations({ node, input, result }: AuditedCall): InvariantBitmask 
   return selectInvariantsAsBitmask((invariant) => isViolatedByStep(invariant, observed));
 }
 
-/** Tests whether the search must record that a message was sent. It assumes the others to be in flight. */
+/**
+ * Tests whether the search must record that a message was sent. It assumes that all others are always
+ * in flight.
+ */
 const isTracked = (message: Message): boolean =>
   !isAssumedAlwaysInFlight(message) && !isCompetingCampaignMessage(message);
 
-const isRivalLeader = ({ id, role }: NodeState): boolean =>
+const isCompetingLeader = ({ id, role }: NodeState): boolean =>
   role === "leader" && id !== onlyElectableNodeId;
 
-/** All followers share one ID in the search (abstract-members.ts), so it cannot deliver such a message. */
+/**
+ * Tests for a message from one follower to another. The search cannot deliver it, because all followers
+ * share one ID there (abstract-members.ts).
+ */
 const sendsBetweenFollowers = ({ node, sent }: RaftStepResult): boolean =>
   node.id !== onlyElectableNodeId &&
   node.role !== "leader" &&

@@ -77,12 +77,18 @@ export interface ScenarioStart {
   readonly laterVotes: readonly ("itself" | "another")[];
 }
 
-/** A leader's appends grow with the cube of the number of cuts. */
+/**
+ * We decline an initial state with more cuts, because the number of possible appends grows with their
+ * cube.
+ */
 const maxInitialCuts = 10;
 
 /**
+ * Prepares a scenario's initial state for the search. The steps named below are those of the argument
+ * above.
+ *
  * @param setup - The caller must have ruled out the features that the argument does not cover, such as
- *   an inconsistent start.
+ *   an inconsistent initial state.
  * @throws ProofFailure if the argument does not cover the initial state.
  */
 export function createScenarioStart(setup: ModelSetup, maxNewEntries: number): ScenarioStart {
@@ -111,16 +117,20 @@ export const listLaterVotes = (
 const listInitialNodes = ({ scenario, searchConfig }: ModelSetup, rules: RaftRules): NodeState[] =>
   createInitialState(rules, scenario, searchConfig).localStates.map(({ node }) => node);
 
-/** Step 3. */
+/**
+ * Returns the latest term that is known to have had a leader, or else the lowest term of a member (step
+ * 3).
+ */
 function findFirstTerm(nodes: readonly NodeState[]): number {
   const ledTerms = nodes.map(({ lead, term, log }) => (lead === noNode ? lastTerm(log) : term));
   return Math.max(...ledTerms, Math.min(...nodes.map(({ term }) => term)));
 }
 
 /**
- * Step 6.
+ * Checks that the initial state is safe, and that it is the one which the scenario describes (step 6).
  *
- * @param described - The nodes as the scenario describes them. A module's restart may since have changed them.
+ * @param described - The nodes as the scenario describes them. A module's restart may since have
+ *   changed them.
  */
 function assertPastIsKnown(nodes: readonly NodeState[], described: readonly NodeState[]): void {
   const listFields = ({ role, term, vote, log, commit }: NodeState) => [
@@ -136,7 +146,10 @@ function assertPastIsKnown(nodes: readonly NodeState[], described: readonly Node
     throw new ProofFailure("the initial state is unsafe");
 }
 
-/** Step 4. */
+/**
+ * Checks that no member that is behind can still be elected in the first term or an earlier one (step
+ * 4).
+ */
 function assertNoEarlyElection(nodes: readonly NodeState[], firstTerm: number, rules: RaftRules) {
   const isBehind = ({ term }: NodeState): boolean => term < firstTerm;
   if (!nodes.some(isBehind)) return;
@@ -152,7 +165,10 @@ function assertNoEarlyElection(nodes: readonly NodeState[], firstTerm: number, r
     throw new ProofFailure("a majority may still vote in a term that has had a leader");
 }
 
-/** Steps 1 and 2. */
+/**
+ * Collects the indexes at which logs are sliced (step 1), and checks that no snapshot hides a conflict
+ * (step 2).
+ */
 function findCuts(nodes: readonly NodeState[], maxNewEntries: number, rules: RaftRules): Cuts {
   const bases = nodes.map(({ log }) => log.base.last);
   const maxCompacted = Math.max(...bases);

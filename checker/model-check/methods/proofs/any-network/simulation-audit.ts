@@ -1,14 +1,14 @@
 /**
- * Tests that concrete steps have counterparts in the abstraction (counterpart.ts). The term-by-term search
- * is sound only if all do, but there are infinitely many, so this tests a sample from three sources:
- *
+ * Tests that concrete steps have matching steps, or *counterparts*, in the abstraction
+ * (counterpart.ts). The term-by-term search is sound only if all do. There are infinitely many, so we
+ * test some from three sources:
  * 1. Random executions, whose steps certainly occur.
  * 2. Generated steps (step-generator.ts), for states that random executions seldom reach.
- * 3. Known steps, repeated with every value that a module's own state has been seen to take.
+ * 3. Known steps, repeated with every value that a module's custom state (`own`) has been seen to take.
  *
  * For example, a module forgets its vote if it gets a heartbeat from two terms ago. The search never
- * delivers such a message, and would prove that module safe. A generated step delivers one, and finds that
- * its effect has no counterpart. The proof then verifies nothing.
+ * delivers such a message, and would prove that module safe. A generated step delivers one, and finds
+ * that its effect has no counterpart. The proof then verifies nothing.
  */
 
 import { findKey, range } from "es-toolkit";
@@ -48,7 +48,10 @@ import { chooseTimers, StepGenerator, type NamedCall } from "./step-generator.ts
 const stepsPerYield = 100;
 /** Every kind of step is tried with each timer below this, which covers etcd's default timeout. */
 const maxSweptTicks = 20;
-/** Any number will do that a module is unlikely to add by itself. */
+/**
+ * The amount by which `findNumberedOwnField` raises terms and indexes. A module is unlikely to add it
+ * by coincidence.
+ */
 const trialOffset = 1009;
 
 export class SimulationAudit {
@@ -84,19 +87,22 @@ export class SimulationAudit {
     const [result, executed] = recordCoverage(() => protocol.step(node, input, rules));
     const call = { node, input, rules, result };
 
-    // A proof counts only if it has run every line of a module. The search represents many steps, such
-    // as those of a pre-candidate, only by their counterparts. So the lines of a real step count too,
-    // if the search can take that step: without a counterpart, the proof fails anyway.
+    // A proof counts only if it has run every line of a module. But the search never runs some steps,
+    // such as those of a pre-candidate, and covers them only by their counterparts. So the lines of a
+    // real step count too, if it is within the bound on logs. If it has no counterpart, the proof fails
+    // anyway.
     if (countEntries(call) <= this.cuts.maxIndex)
       addCoverage(executed.statements, executed.differs);
 
-    // No step need ever produce the value that `init` gives.
+    // Record the state before the step too, because no step need ever produce the value that `init`
+    // gives.
     protocol.recordOwnValue(node);
     protocol.recordOwnValue(result.node);
     this.boundCoverage?.record(call, "real");
     this.#generator.learnFrom(call);
 
-    // The counterpart of a later pre-vote includes this tick, under any name of the member.
+    // The counterpart of a later pre-vote includes this tick, so test the tick with the member under
+    // each ID.
     const startsCampaign = input.kind === "tick" && result.node.role !== node.role;
     const renamings = startsCampaign ? this.#rotations : [this.random.pick(protocol.renamings)];
     for (const ids of renamings) this.#test({ call, ids });
@@ -131,7 +137,10 @@ export class SimulationAudit {
     return undefined;
   }
 
-  /** Tests `count` steps that are made up from those of the search, and then every timer and value of `own`. */
+  /**
+   * Tests `count` random variations of the search's steps, and then every timer value and every value
+   * of `own`.
+   */
   *testGeneratedSteps(searched: readonly AbstractNodeInput[], count: number): Generator<void> {
     const generated = this.#generator.generate(searched);
     for (let i = 0; i < count && this.brokenAssumption === null; i += 1) {
@@ -144,7 +153,10 @@ export class SimulationAudit {
     yield* this.#testOwnValues(searched);
   }
 
-  /** Repeats each kind of step with each timer. A rare kind, such as a snapshot's report, draws too few of them. */
+  /**
+   * Repeats each kind of step with each timer value. By chance, a rare kind such as a snapshot's report
+   * would get too few.
+   */
   *#testTimers(): Generator<void> {
     for (const example of [...this.#examples.values()]) {
       const longest = chooseTimers(example.call, ([, highest]) => highest);
@@ -161,21 +173,22 @@ export class SimulationAudit {
    */
   *#testOwnValues(searched: readonly AbstractNodeInput[]): Generator<void> {
     const { protocol } = this;
-    // The search omits some kinds of step, such as pre-votes, so the examples stand in for those. A lease
-    // seldom expires in a random execution, so each example is also tried after the longest wait.
+    // The search omits some kinds of step, such as pre-votes, so we use the examples for those. A lease
+    // seldom expires in a random execution, so each example is also tried with its timer at the highest
+    // value.
     const examples = [...this.#examples.values()].flatMap(({ call, ids }) => [
       { call, ids },
       { call: { ...call, node: chooseTimers(call, ([, highest]) => highest) }, ids },
     ]);
 
-    // The first is the initial value, with which the search has run every step.
+    // Skip the first value. It is the initial one, with which the search has run every step.
     let tested = 1;
     while (tested < protocol.ownValues.length && !protocol.hasTooManyOwnValues) {
       const own = protocol.ownValues[tested]!;
       for (const example of examples) this.#testWithNode(example, withOwn(example.call.node, own));
       tested += 1;
       yield;
-      // The searched steps are many, so they wait until the examples lead to no further value.
+      // The search's steps are many, so we repeat them only once the examples lead to no further value.
       if (tested < protocol.ownValues.length) continue;
 
       for (const [i, { node, input }] of searched.entries()) {
@@ -207,8 +220,9 @@ export class SimulationAudit {
     if (!ensureCounterpart(this.protocol, searched, ids))
       return obeysTermOrder(node, result) ? "simulation" : "termOrder";
 
-    // A generated candidate may win with a log that nobody would vote for. The counterpart of an election
-    // has the same node, and the search tests it if it can occur. Only the messages may differ.
+    // A generated candidate may win with a log that nobody would vote for, so its node need not keep to
+    // the cuts. The counterpart of an election has the same node, and the search tests that if it can
+    // occur. Only the messages may differ.
     const isElection = result.node.role === "leader" && node.role !== "leader";
     if (isElection && !this.cuts.areKeptBy({ ...call, result: { ...result, sent: [] } }))
       return null;
@@ -216,7 +230,10 @@ export class SimulationAudit {
   }
 }
 
-/** Returns a key for the situation and the effect of a step, without its IDs, terms and indexes. */
+/**
+ * Returns a key for the kind of a step: its input, roles and messages, but not its IDs, terms and
+ * indexes.
+ */
 function classifyStep({ node, input, result }: StepFunctionCall): string {
   const messages = input.kind === "deliver" ? [input.message, ...result.sent] : result.sent;
   return JSON.stringify([

@@ -20,9 +20,9 @@ import type { Closure } from "./local-closure.ts";
 import type { LogNumber, MessageSet, NodeSet } from "./member-transitions.ts";
 import type { LogAndCommitIndex } from "./term-model.ts";
 
-/** Each array has one element per member. */
+/** An abstract state within one term. Each array has one element per member. */
 export interface AbstractStateInTerm {
-  /** These identify the state. */
+  /** The members' logs, which identify the state. */
   readonly logs: readonly LogNumber[];
   readonly nodes: NodeSet[];
   readonly inboxes: MessageSet[];
@@ -90,7 +90,10 @@ function findViolations(
   return violated;
 }
 
-/** Each exit from a closure changes one member's log, and so leads to another state. */
+/**
+ * Adds the states in which one member's log has changed, one for each exit of its closure
+ * (local-closure.ts).
+ */
 function addSuccessors(
   members: AbstractMembers,
   state: AbstractStateInTerm,

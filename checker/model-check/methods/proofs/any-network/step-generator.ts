@@ -1,13 +1,14 @@
 /**
- * Generates concrete steps for simulation-audit.ts. Each starts from a node of the term-by-term search, and
- * fills in at random what the abstraction omits: member IDs, terms and the distances between them, timers, flow
- * control, rejected votes and a module's own state.
+ * Generates concrete steps on which simulation-audit.ts tests the abstraction. Each starts from a node
+ * of the term-by-term search, and fills in at random what the abstraction omits: member IDs, terms and
+ * the distances between them, timers, flow control, rejected votes and a module's custom state.
  *
- * For example, the search has "a leader with one entry of an earlier term ticks". That may become: member 3
- * leads term 212, has an entry of term 202 and a paused follower, and ticks with its timer at 4.
+ * For example, the search has "a leader with one entry of an earlier term ticks". That may become:
+ * member 3 leads term 212, has an entry of term 202 and a paused follower, and ticks with its timer at
+ * 4.
  *
- * Messages are copied from random executions, so that they have values that can occur. Timers take any value
- * of their range, because those executions seldom show a long timeout that has nearly expired.
+ * Messages are copied from random executions, so that they have values that can occur. Timers take any
+ * value in their range, because those executions seldom show a long timeout that has nearly expired.
  */
 
 import { groupBy } from "es-toolkit";
@@ -47,7 +48,10 @@ export interface NamedCall {
 /** The distances between consecutive terms of a step. */
 const termDistances = [1, 1, 1, 1, 2, 2, 3, 4, 10, 1000];
 
-/** By how many terms a message is ahead of its receiver. The search itself delivers most at a distance of 0. */
+/**
+ * By how many terms a message is ahead of its receiver. The first list omits 0, because the search
+ * itself delivers most messages of the receiver's term.
+ */
 const otherTermOffsets = [-2, -1, 1, 2];
 const anyTermOffsets = [-2, -1, 0, 0, 0, 1, 1, 2];
 
@@ -68,7 +72,8 @@ export class StepGenerator {
 
   /** Keeps the timers of a real step, and those of its messages that fit the short logs of the search. */
   learnFrom(call: StepFunctionCall): void {
-    // A member that restarts may have been down, and then has no timeout with which to take another step.
+    // Skip restarts. A member that was down has no timeout, so we could not reuse its timers for
+    // another step.
     if (call.input.kind !== "restart") append(this.#realCallsByRole, call.node.role, call);
     for (const message of call.result.sent) {
       if (lastIndexOfEntries(message.entries, message.index) <= this.cuts.maxIndex + 1)
@@ -77,8 +82,9 @@ export class StepGenerator {
   }
 
   /**
-   * Yields steps without end. In turn, one repeats an input of the search, and one delivers a message that
-   * the search omits. Every kind is equally likely, however many nodes the search has of that kind.
+   * Yields steps without end. They alternate between an input that the search has applied, and a
+   * message that it omits. Every kind of step is equally likely, however many nodes of that kind the
+   * search has.
    */
   *generate(searched: readonly AbstractNodeInput[]): Generator<NamedCall, never> {
     const describeKind = ({ node, input }: AbstractNodeInput) =>
@@ -104,7 +110,8 @@ export class StepGenerator {
   /** Turns a real message into one for an abstract node, in a term in which the search does not deliver it. */
   #readdress(real: Message, receiver: NodeState): Message {
     const { random } = this;
-    // Of a rival's vote requests, the search delivers only two stand-ins.
+    // The search delivers only two extreme vote requests of a competing candidate, so any real one is
+    // worth testing.
     const isOmittedInAnyTerm = isAssumedAlwaysInFlight(real) || real.type === "MsgVote";
     const offset = random.pick(isOmittedInAnyTerm ? anyTermOffsets : otherTermOffsets);
     const term = currentTermPlaceholder + offset;
@@ -125,7 +132,7 @@ export class StepGenerator {
   /** Fills in what an abstract step omits, and runs the result. */
   #makeConcrete(abstract: AbstractNodeInput): NamedCall {
     const { protocol, random } = this;
-    // No random execution may have elected a leader, but each has a follower.
+    // The random executions may have had no leader, but they always have a follower.
     const realCalls =
       this.#realCallsByRole.get(abstract.node.role) ?? this.#realCallsByRole.get("follower")!;
     const real = random.pick(realCalls);
@@ -142,7 +149,7 @@ export class StepGenerator {
     );
     if (node.role === "candidate" || node.role === "preCandidate")
       node.votes = this.#chooseVotes(node);
-    // Prefer the latest value, so that a counter gets higher than in any of the executions.
+    // Prefer the latest value, so that a counter can grow higher than in any of the executions.
     const own =
       random.drawInteger(4) === 0 ? protocol.ownValues.at(-1) : random.pick(protocol.ownValues);
     if (own !== undefined) node.own = own;

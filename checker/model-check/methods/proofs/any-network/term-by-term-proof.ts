@@ -1,7 +1,11 @@
 /**
- * Decides the safety invariants on any network with the term-by-term search, which explores an
- * over-approximation of the protocol one term at a time (term-search.ts). It starts from empty logs, or from
- * the initial state of a scenario (scenario-start.ts).
+ * Defines the methods that prove the safety invariants on any network. They run the term-by-term search
+ * (term-search.ts), and turn its outcome into one finding for each invariant.
+ *
+ * One method starts from empty logs, and the other from the initial state of a scenario
+ * (scenario-start.ts). The search over-approximates the protocol, so it never reports a violation. If
+ * it sees two leaders in a term, for example, ElectionSafety is left undecided, with the reason that it
+ * could not be ruled out.
  */
 
 import { explainIncompleteSearch } from "#checker/core/exhaustive/incompleteness.ts";
@@ -91,7 +95,10 @@ export const termByTermProof: Method<ClusterInvariant, AnyNetworkScope> = {
   },
 };
 
-/** The same proof, from the initial state of a scenario. Its "holds" has a bound that the scenario lacks. */
+/**
+ * The same proof, from the initial state of a scenario. Its "holds" applies only while no log grows by
+ * more than `maxNewEntries`.
+ */
 export const termByTermProofInScenario: Method<ClusterInvariant, ScenarioScope> = {
   ...common,
 
@@ -110,11 +117,12 @@ export const termByTermProofInScenario: Method<ClusterInvariant, ScenarioScope> 
     const outcome = await checkAsyncSafety(request, limits);
     rejectSuspicionByDuplicates(setup, outcome);
 
-    // The scenario may have fewer faults than a violation needs, so a suspicion is left to the exact search.
+    // The scenario may have fewer faults than a violation needs, so the exact search has to confirm
+    // one.
     const findings = properties.flatMap((property): Finding | [] => {
       const reason = explainIncompleteProof(property, outcome);
       if (reason !== null) return leaveUndecided(property, reason);
-      // Longer logs might exercise it.
+      // Longer logs might exercise the invariant, so we cannot call it vacuous.
       if (outcome.vacuous.includes(property)) return [];
       return { property, verdict: "holds", maxNewEntries };
     });
@@ -124,8 +132,9 @@ export const termByTermProofInScenario: Method<ClusterInvariant, ScenarioScope> 
 };
 
 /**
+ * Gives up if the search has found a violation in a variant whose network never duplicates messages.
  * The abstraction can deliver every message any number of times. What holds there also holds without
- * duplicates, but what fails there says nothing about a library that gets none.
+ * duplicates, but a violation may need them.
  */
 function rejectSuspicionByDuplicates({ variant }: ModelSetup, outcome: AsyncSafetyOutcome): void {
   if (supports(variant.rules, "duplicates")) return;
@@ -134,8 +143,9 @@ function rejectSuspicionByDuplicates({ variant }: ModelSetup, outcome: AsyncSafe
 }
 
 /**
- * Leaves room for every write of the scenario, and for the entry of a new leader. Two entries let a log mix two
- * new terms. With five members that takes over 100,000 states, and one entry takes 463.
+ * Chooses a bound that leaves room for every write of the scenario, and for a new leader's entry. Small
+ * clusters get at least two entries, so that a log can mix two new terms. With five members that would
+ * take over 100,000 states, whereas one entry takes 463.
  */
 const chooseMaxNewEntries = ({ members, budgets }: Scenario): number =>
   Math.max(members <= 3 ? 2 : 1, budgets.proposals + 1);
@@ -146,7 +156,7 @@ function explainIncompleteProof(
   outcome: AsyncSafetyOutcome,
 ): Reason | null {
   const { suspected, brokenAssumption, unexercised, vacuous } = outcome;
-  // A suspicion comes first, because every other reason lets a check pass.
+  // A possible violation comes first, because every other reason lets a check pass.
   if (suspected.includes(property)) {
     const kind = outcome.isSeenInExecution ? "seenWithMoreFaults" : "notRuledOut";
     return { kind, hazard: property.hazard! };

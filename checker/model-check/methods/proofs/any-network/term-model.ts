@@ -86,7 +86,8 @@ export function eraseHiddenState(node: NodeState, rules: RaftRules): NodeState {
   copy.heartbeatElapsed = 0;
   copy.pendingConfIndex = noIndex;
   copy.votes = node.role === "candidate" ? node.votes.filter(({ granted }) => granted) : [];
-  // A leader that probed a compacted entry would send no append, whatever a module does to those.
+  // Keep `next` above the snapshot. A leader that probed a compacted entry would send no append, so a
+  // module's changes to appends would go untested.
   copy.progress = node.progress.map(({ id, match }) =>
     createPeerProgress(id, match, maxIndex(match, node.log.base.last)),
   );
@@ -204,7 +205,8 @@ export function listSpontaneousInputs(
   rules: RaftRules,
 ): InputWithoutTimeoutDraws[] {
   if (node.term === currentTermPlaceholder) {
-    // Stepping down preserves all that is on disk.
+    // Stepping down keeps all that is on disk, and is always possible. So if a restart reads only the
+    // disk, it is enough to restart the nodes that have stepped down.
     const hasSteppedDown = node.role === "follower" && node.lead === noNode;
     const mayRestart = hasSteppedDown || !guaranteesOf(rules).restartsFromDisk;
     const inputs: InputWithoutTimeoutDraws[] = [tickInput, { kind: "propose" }];

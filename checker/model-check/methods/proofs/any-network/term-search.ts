@@ -76,7 +76,8 @@ export class TermByTermSearch {
 
   constructor(private readonly members: AbstractMembers) {
     if (members.start !== undefined) {
-      // The rest of a scenario's first term. It subsumes no other boundary, since nobody can be elected in it.
+      // Begin with the rest of the scenario's first term. Nobody can be elected in it, so it cannot
+      // stand for any other boundary, and is not added to `#boundaries`.
       this.#queue.add(members.start.firstTerm);
       return;
     }
@@ -142,7 +143,10 @@ export class TermByTermSearch {
   }
 }
 
-/** States with the same description lead to the same boundary, because a boundary sorts its replicas. */
+/**
+ * Returns a key that is equal for states which lead to the same boundary. A boundary ignores the order
+ * of the members.
+ */
 const describeEndsInAnyOrder = ({ closures }: AbstractStateInTerm): string =>
   closures
     .map(({ logNumber, replica }) => `${logNumber}:${replica.commit}`)
@@ -154,8 +158,8 @@ const subsumes = (a: Boundary, b: Boundary): boolean =>
   a.every(({ commit }, i) => commit >= b[i]!.commit);
 
 /**
- * Returns a copy of a boundary for each distinct replica, with that replica as the designated
- * leader.
+ * Lists the boundary once for each distinct member, with that member first, where it can become the
+ * leader (step 4).
  */
 function rotateLeader(replicas: Boundary): Boundary[] {
   const distinct = new Map(

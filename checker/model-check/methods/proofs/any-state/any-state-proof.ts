@@ -1,6 +1,10 @@
 /**
- * Decides EventuallyStableLeader with the proof from any state (see methods/proofs/any-state), whose cost
- * does not depend on the delay, the faults or the election timeout. It only reports "holds".
+ * Defines the method that proves EventuallyStableLeader from any state. README.md has the argument, and
+ * prove.ts runs it.
+ *
+ * Its cost does not depend on the delay, the faults or the election timeout. It either reports "holds",
+ * or throws a `ProofFailure` so that another method is tried. For example, it gives up on a variant
+ * without PreVote.
  */
 
 import { resolveSetupRules } from "#model/cluster/setup.ts";
@@ -11,7 +15,10 @@ import { proveFromAnyState } from "./prove.ts";
 import { eventuallyStableLeader } from "#checker/core/properties/progress-properties.ts";
 import type { Method } from "#checker/core/findings/method.ts";
 
-/** The sizes of the finished proofs, by their rules. A check asks for the same proof in two scopes. */
+/**
+ * Caches the number of states of each finished proof, by its rules. One check asks for the same proof
+ * in two scopes.
+ */
 const statesByRules = new Map<string, number>();
 
 export const anyStateProof: Method = {

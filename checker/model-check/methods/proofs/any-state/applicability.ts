@@ -1,4 +1,10 @@
-/** Tests whether every fair execution of a model satisfies the assumptions in README.md. */
+/**
+ * Tests whether the proof of a stable leader from any state (README.md) applies to a model.
+ *
+ * The proof assumes that a majority stays connected, and that messages are fast compared with the
+ * election timeout. For example, with a delay of 2 ticks and a skew of 1, three members need a timeout
+ * of at least 7 ticks.
+ */
 
 import { assertCovered, ProofFailure } from "#checker/core/findings/method.ts";
 import { getMaxMessageDelayTicks } from "#model/cluster/config.ts";
@@ -15,8 +21,8 @@ export const computeMaxCoveredDelay = (electionTick: number, skew: number): numb
   Math.floor((electionTick - 1) / 2) - skew;
 
 /**
- * Returns how many messages in a row must fit into an election timeout, so that lucky draws can end a split
- * vote. README.md has the argument, under "Why chance ends the collisions".
+ * Returns how many message delays must fit into an election timeout, so that some choice of random
+ * timeouts can end a split vote. README.md has the argument, under "Why chance ends the collisions".
  */
 export const countHopsToEndSplitVote = (members: number): number => (members <= 3 ? 2 : 3);
 
@@ -26,7 +32,10 @@ export const computeMaxProvedDelay = (
   skew: number,
 ): number => Math.floor((electionTick - 1) / countHopsToEndSplitVote(members)) - skew;
 
-/** Budgets end lost and duplicated messages, pauses and requests, so the argument starts after them. */
+/**
+ * The model features that the proof covers. Losses, duplicates, pauses and requests all have finite
+ * budgets, so the argument can start after the last one.
+ */
 const coveredFeatures: readonly Feature[] = [
   ...featureGroups.memberFaults,
   ...featureGroups.requests,

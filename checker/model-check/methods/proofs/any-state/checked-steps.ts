@@ -1,6 +1,10 @@
 /**
- * Runs the real step function on a representative (representatives.ts), and checks what the proof from any
- * state assumes of every step. The labels F1 to F5 refer to the facts in README.md.
+ * Runs the real step function for the proof of a stable leader from any state, and checks what that
+ * proof assumes of every step. For example, no step may lower a term. If a check fails, the proof gives
+ * up.
+ *
+ * The nodes here are the representatives of an abstract member (representatives.ts). The *campaigner*
+ * is the member whose election is being explored. The labels F1 to F5 refer to the facts in README.md.
  */
 
 import { noNode, type NodeId } from "#model/raft/ids.ts";
@@ -40,7 +44,10 @@ export function runInput(
   return result;
 }
 
-/** Delivers a message. By default it comes from the node's peer, and describes the campaigner's log. */
+/**
+ * Delivers a message to a node. By default, it comes from `peerOf(node)`, and carries the end of the
+ * campaigner's log.
+ */
 export function deliver(
   node: NodeState,
   fields: Pick<Message, "type" | "term"> & Partial<Message>,
@@ -61,6 +68,7 @@ export function deliver(
   return result;
 }
 
+/** Returns the leader that a node should know after a message, according to F2 and F5. */
 function findExpectedLeader(before: NodeState, message: Message, after: NodeState): NodeId {
   if (after.role === "leader") return before.id;
   if (announcesLeader(message.type) && message.term >= before.term) return message.from;

@@ -1,10 +1,11 @@
 /**
- * The abstract model of one election, which the proof from any state searches (README.md).
+ * Defines the abstract model of one election, which the proof of a stable leader from any state
+ * searches (README.md).
  *
- * One member, the *campaigner*, times out, and the others only answer it. A term is known only as the *top*
- * term of the cluster, a "lower" one, or the "next" one. For example, the campaigner asks for pre-votes
- * for the next term. Once a majority has granted them, it enters that term, which thereby becomes the top
- * term, and leaves all other members in a lower one.
+ * One member, the *campaigner*, times out, and the others only reply to it. A term is known only as the
+ * *top* term of the cluster, a "lower" one, or the "next" one. For example, the campaigner asks for
+ * pre-votes for the next term. Once a majority has granted them, it enters that term, which thereby
+ * becomes the top term, and leaves all other members in a lower one.
  *
  * One edge is a whole round trip, so only requests are ever in flight. steps.ts computes what a single
  * member does.
@@ -40,7 +41,10 @@ export interface Election {
   readonly raisesTerm: boolean;
 }
 
-/** Members of which only the term is known. Only the campaigner can enter the next term. */
+/**
+ * Members of which only the term is known. There is none for "next", because only the campaigner can
+ * enter that term.
+ */
 const unknownMembers = {
   lower: { term: "lower", isLeaderless: false, isNotAhead: false },
   top: { term: "top", isLeaderless: false, isNotAhead: false },
@@ -66,14 +70,16 @@ export function createElectionModel(protocol: Protocol) {
     return listTallies(member, message, protocol);
   }
 
-  /** Member `i` times out. */
+  /** Lists the first states of an election in which member `i` times out. */
   function start(members: readonly AbstractMember[], i: number, rises: number): Election[] {
     const others = members.toSpliced(i, 1).map((member) => ({ member, inbox: [] }));
     const election = { campaigner: members[i]!, others, rises, raisesTerm: false };
     return listSteps(members[i]!).map((step) => applyCampaignerStep(election, step));
   }
 
-  /** Any one member answers. Of equal members, only the first need be tried. */
+  /**
+   * Lists the successors in which one member replies. Of equal members, only the first need be tried.
+   */
   const advance = (election: Election): Election[] =>
     uniqBy(election.others, toParticipantKey).flatMap((participant) =>
       listRoundTrips(election, participant),
@@ -85,23 +91,26 @@ export function createElectionModel(protocol: Protocol) {
     const [request, ...inbox] = participant.inbox;
     if (request === undefined) return [];
 
-    // Forgetting what an answer reveals about its member is always sound, and saves states. The proof
+    // Forgetting what a reply reveals about its sender is always sound, and saves states. The proof
     // needs that knowledge only once the top term has risen, or is about to.
     const mayForget = election.rises === 0 && request.term !== "next";
     return listSteps(participant.member, request).flatMap(({ member, sent, raisesTerm }) => {
       const known = mayForget ? unknownMembers[member.term] : member;
       const others = election.others.with(i, { member: known, inbox });
-      const answered = { ...election, others, raisesTerm };
-      if (sent === null) return [answered];
+      const afterReply = { ...election, others, raisesTerm };
+      if (sent === null) return [afterReply];
       const steps = listSteps(election.campaigner, sent);
-      return steps.map((step) => applyCampaignerStep(answered, step));
+      return steps.map((step) => applyCampaignerStep(afterReply, step));
     });
   }
 
   return { start, advance };
 }
 
-/** If the campaigner enters the next term, that becomes the top term. */
+/**
+ * Applies a step of the campaigner. If it enters the next term, that becomes the top term, and all
+ * others shift down.
+ */
 function applyCampaignerStep(election: Election, step: AnyStateStep): Election {
   const { member: campaigner, sent } = step;
   const raisesTerm = election.raisesTerm || step.raisesTerm;
@@ -138,7 +147,10 @@ const toParticipantKey = memoizeByObject(
     [member, ...inbox].map(numberOf).join(),
 );
 
-/** The key omits the order of members, and `raisesTerm`, which describes a step and not a state. */
+/**
+ * Returns a key for a state. It omits the order of the members, and `raisesTerm`, which describes a
+ * step and not a state.
+ */
 export function toElectionKey(
   election: EveryField<Election, "campaigner" | "others" | "rises" | "raisesTerm">,
 ): string {

@@ -49,14 +49,14 @@ export function checkFacts(protocol: Protocol): void {
 /** Checks F2 and F3: how a member treats messages of a higher, an equal and a lower term. */
 function checkFollowing(before: NodeState, protocol: Protocol): void {
   for (const type of messageTypes.filter(announcesLeader)) {
-    const answer = messageTraits[type].response;
-    // No term has two leaders.
+    const responseType = messageTraits[type].response;
+    // No term has two leaders, so a leader never gets such a message of its own term.
     for (const distance of before.role === "leader" ? [1, 2] : [0, 1, 2]) {
       const term = asTerm(before.term + distance);
       const { node, sent } = deliver(before, { type, term, commit: before.commit }, protocol);
       const follows = node.role === "follower" && node.term === term && node.electionElapsed === 0;
-      const answers = sent.length === 1 && sent[0]!.type === answer && sent[0]!.term === term;
-      assertProved(follows && answers && sent[0]!.to === node.lead, "members follow a leader (F2)");
+      const replies = sent.length === 1 && sent[0]!.type === responseType && sent[0]!.term === term;
+      assertProved(follows && replies && sent[0]!.to === node.lead, "members follow a leader (F2)");
     }
     for (const distance of [1, 2]) {
       const { node, sent } = deliver(
@@ -64,9 +64,9 @@ function checkFollowing(before: NodeState, protocol: Protocol): void {
         { type, term: asTerm(before.term - distance) },
         protocol,
       );
-      const tells = sent.some((reply) => reply.type === "MsgAppResp" && reply.term === node.term);
+      const reportsTerm = sent.some((reply) => reply.type === "MsgAppResp" && reply.term === node.term);
       assertProved(
-        isUnchanged(before, node) && (tells || type !== "MsgHeartbeat"),
+        isUnchanged(before, node) && (reportsTerm || type !== "MsgHeartbeat"),
         "a stale leader is told (F3)",
       );
     }
@@ -78,7 +78,10 @@ function checkFollowing(before: NodeState, protocol: Protocol): void {
   }
 }
 
-/** A member that lacks an entry that it has acknowledged panics once the entry is committed. */
+/**
+ * Checks that a member stores what it acknowledges (F2). Otherwise it would panic once the entry is
+ * committed.
+ */
 function checkStoring(before: NodeState, protocol: Protocol): void {
   const [term, index] = [asTerm(before.term + 1), lastIndex(before.log)];
   const entries = [{ term, last: incrementIndex(index) }];
@@ -106,6 +109,7 @@ function checkLease(start: NodeState, protocol: Protocol): void {
   }
 }
 
+/** Checks that a member which hears nothing campaigns within the longest election timeout (F4). */
 function checkExpiry(start: NodeState, protocol: Protocol): void {
   let node = start;
   for (let ticks = 0; ticks < computeMaxElectionTimeout(protocol.rules); ticks += 1) {
@@ -117,9 +121,10 @@ function checkExpiry(start: NodeState, protocol: Protocol): void {
 }
 
 /**
- * Elects a candidate, and runs it for three timeouts.
+ * Checks F1: elects a candidate, and runs it as leader for three election timeouts.
  *
- * @param pace - A bare quorum answers just before each quorum check, or all answer before each tick.
+ * @param pace - "slowest": a bare quorum replies just before each quorum check. "fastest": all reply
+ *   before each tick.
  */
 function checkLeading(candidate: NodeState, protocol: Protocol, pace: "slowest" | "fastest"): void {
   const { members, electionTick } = protocol.rules;
@@ -135,9 +140,9 @@ function checkLeading(candidate: NodeState, protocol: Protocol, pace: "slowest" 
 
   respond("MsgVoteResp", false);
 
-  // Each timeout has another state of flow control, and none may hold back a heartbeat.
+  // Try each state of flow control for one timeout, since none of them may hold back a heartbeat.
   for (const state of ["probe", "replicate", "snapshot"] as const) {
-    // Late responses of any kind must not depose the leader.
+    // Stale replies of any kind must not make the leader step down.
     for (const type of ["MsgPreVoteResp", "MsgVoteResp", "MsgAppResp"] as const) {
       respond(type, true);
       respond(type, false);

@@ -79,7 +79,10 @@ export const logsAhead = [createLog({ term: 2, last: 6 }), createLog({ term: 3, 
 const createCurrentLog = (term: Term): RaftLog =>
   createLog({ term, last: lastIndex(campaignerLog) });
 
-/** A representative has the first or the last ID. Its *peer*, with which it exchanges messages, has the other. */
+/**
+ * A representative has the first or the last ID. Returns the other one, which is the member that it
+ * exchanges messages with.
+ */
 export const peerOf = ({ id }: Pick<NodeState, "id">, { members }: RaftRules): NodeId =>
   asNodeId(id === 1 ? members.length : 1);
 

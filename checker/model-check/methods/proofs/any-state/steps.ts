@@ -1,11 +1,13 @@
 /**
- * Computes the steps of an abstract member in an election, for the proof from any state (README.md). One
- * member, the *campaigner*, times out and tallies the responses. The others only answer it.
+ * Computes the steps of an abstract member in an election, for the proof of a stable leader from any
+ * state (README.md). One member, the *campaigner*, times out and tallies the responses. The others only
+ * reply to it.
  *
- * A step is run on every representative of the member (representatives.ts), and each result is made abstract
- * again. For example, a member in the top term that may have a leader gets a pre-vote. Some representatives
- * ignore it, some reject it and some grant it, which gives three kinds of step. Every real step is like that
- * of some representative, so none is missed. The labels F1 to F5 refer to the facts in README.md.
+ * A step is run on every concrete representative of the member (representatives.ts), and each result is
+ * made abstract again. For example, a member in the top term that may have a leader gets a pre-vote
+ * request. Some representatives ignore it, some reject it and some grant it, which gives three kinds of
+ * step. Every real step is like that of some representative, so none is missed. The labels F1 to F5
+ * refer to the facts in README.md.
  */
 
 import { uniqBy } from "es-toolkit";
@@ -60,7 +62,7 @@ export const listReplies = (
   protocol: Protocol,
 ): AnyStateStep[] =>
   listSteps(member, protocol, (node) =>
-    representativeTerms[request.term].map((term) => answer(node, request.type, term, protocol)),
+    representativeTerms[request.term].map((term) => handleRequest(node, request.type, term, protocol)),
   );
 
 /** Lists the ways in which the campaigner can handle a response. */
@@ -70,7 +72,7 @@ export const listTallies = (
   protocol: Protocol,
 ): AnyStateStep[] =>
   listSteps(campaigner, protocol, (node) =>
-    representativeTerms[relativeTerm].map((term) => tally(node, { type, term, reject }, protocol)),
+    representativeTerms[relativeTerm].map((term) => handleResponse(node, { type, term, reject }, protocol)),
   );
 
 /**
@@ -98,7 +100,7 @@ function listSteps(
 }
 
 function timeOut(node: NodeState, protocol: Protocol): AnyStateStep {
-  // The node gets a rejection from an earlier campaign, to see that the new one forgets it.
+  // Give the node a rejection from an earlier campaign, to check that the new one forgets it.
   const votes = [{ from: peerOf(node, protocol.rules), granted: false }];
   const before = { ...node, votes, electionElapsed: protocol.rules.electionTick };
   const result = runInput(before, { kind: "tick", fires: true }, protocol);
@@ -109,7 +111,7 @@ function timeOut(node: NodeState, protocol: Protocol): AnyStateStep {
   return toCampaignerStep(before, result, protocol.rules);
 }
 
-function answer(
+function handleRequest(
   before: NodeState,
   type: MessageType,
   term: Term,
@@ -126,9 +128,11 @@ function answer(
 
   const [response] = sent;
   const hasNoLeader = isLeaderless(node, protocol.rules);
-  // Forgetting is always sound. The log matters only between a pre-vote and the vote.
+  // We remember the order of the logs only between a granted pre-vote and the vote. Forgetting it
+  // otherwise is always sound.
   const grantsPreVote = response?.type === "MsgPreVoteResp" && !response.reject;
-  // All that a MsgAppResp does to an election is to teach a term, which `listSteps` allows at any time.
+  // Drop a MsgAppResp. Its only effect on an election is to spread a term, which `listSteps` allows at
+  // any time.
   const isKept = response !== undefined && response.type !== "MsgAppResp";
   return {
     member: {
@@ -144,7 +148,7 @@ function answer(
 /** The roles of a campaigner, in the order in which it can take them. */
 const campaignRoles: readonly Role[] = ["preCandidate", "candidate", "leader", "follower"];
 
-function tally(
+function handleResponse(
   before: NodeState,
   response: Pick<Message, "type" | "term" | "reject">,
   protocol: Protocol,
@@ -152,7 +156,8 @@ function tally(
   const result = deliver(before, response, protocol);
   const { role, votes } = result.node;
 
-  // Only a new role sends new requests. So an election ends, and each member responds once to each tally.
+  // Check that only a change to a later role sends new requests. That ensures that an election ends,
+  // and that each member responds only once to each tally.
   const progress = campaignRoles.indexOf(role) - campaignRoles.indexOf(before.role);
   const movesForward = result.sent.length > 0 ? progress > 0 : progress >= 0;
   assertProved(movesForward, "a campaign only moves forward");

@@ -1,9 +1,11 @@
 /**
- * Checks what the round-bound proof assumes of a model, and derives how late a message can arrive.
+ * Checks what the proof of a bound on election rounds (relaxed-cluster.ts) assumes of a model, and
+ * derives how late a message can arrive.
  *
- * A member's *deadline* is the tick on which its election timer reaches `electionTick`. A leader then checks
- * its quorum, and a follower's lease ends. For example, with an `electionTick` of 7 and a delay of 1, a new
- * message is sure to arrive before the deadline if the receiver's timer is at 5, but not if it is at 6.
+ * A member's *deadline* is the tick on which its election timer reaches `electionTick`. A leader then
+ * checks its quorum, and a follower's lease ends. For example, with an `electionTick` of 7 and a delay
+ * of 1, a new message is sure to arrive before the deadline if the receiver's timer is at 5, but not if
+ * it is at 6.
  */
 
 import { invariant } from "es-toolkit";
@@ -27,7 +29,10 @@ export interface Assumptions {
   readonly delay: number;
   /** The most ticks that a follower takes until the next heartbeat arrives. Less than `electionTick`. */
   readonly maxTicksToHeartbeat: number;
-  /** The most ticks that a leader takes until its next heartbeat is answered. Less than `electionTick`. */
+  /**
+   * The most ticks that a leader takes until it gets the reply to its next heartbeat. Less than
+   * `electionTick`.
+   */
   readonly maxTicksToResponse: number;
 }
 

@@ -1,14 +1,15 @@
 /**
- * Recognizes states after which no member campaigns or steps down, unless timeouts collide. For example, no
+ * Recognizes states after which no member campaigns or steps down, unless a timeout *collides* with
+ * another member's election. The search for the most election rounds can stop there. For example, no
  * fault is left, the leader has heard from a quorum, and every follower has just received a heartbeat.
  *
- * Without a fault, a repair, a higher term or an open election, only a missed deadline can end a leadership:
- * the leader fails its quorum check, or a follower's lease ends. It is enough to test each member's next
- * deadline. Every later one leaves a full election timeout, and `checkAssumptions` ensures that a majority
- * receives and answers a heartbeat in less than that.
+ * Without a fault, a repair, a higher term or an open election, only a missed deadline can end a
+ * leadership: the leader fails its quorum check, or a follower's lease ends. It is enough to test each
+ * member's next deadline. Every later one leaves a full election timeout, and `checkAssumptions`
+ * ensures that a majority receives a heartbeat and replies in less than that.
  *
- * Not every member need follow. If a majority holds the leader's lease, the others can time out or return, but
- * can never win a pre-vote ({@link isProtectedByLeases}).
+ * Not every member need follow. If a majority holds the leader's lease, the others can time out or
+ * return, but can never win a pre-vote ({@link isProtectedByLeases}).
  */
 
 import type { Member } from "#model/cluster/member.ts";
@@ -22,7 +23,10 @@ import { hasLease } from "#model/raft/rules.ts";
 import { isQuorumActive } from "#model/raft/timers.ts";
 import { type Assumptions, countTicksToDeadline, isLeaseRenewalDue } from "./assumptions.ts";
 
-/** Tests whether a leader is sure to last. In doubt, false is safe: the search merely goes on. */
+/**
+ * Tests whether a leader is sure to last. Returning false is always safe, because the search then just
+ * goes on.
+ */
 export function hasLastingLeader(
   { localStates: members, shared }: ClusterState,
   assumptions: Assumptions,
@@ -30,23 +34,23 @@ export function hasLastingLeader(
   const { losses, crashes, partitions, restarts, heals } = shared.remainingBudget;
   if (losses + crashes + partitions > 0) return false;
 
-  const present = members.filter(({ up, isolated }) => up && !isolated);
-  const leader = present.find(({ node }) => node.role === "leader");
+  const connected = members.filter(({ up, isolated }) => up && !isolated);
+  const leader = connected.find(({ node }) => node.role === "leader");
   if (leader === undefined || !willPassQuorumCheck(leader, assumptions)) return false;
 
   // The timing bounds do not cover the ticks by which etcd fast-forwards a restarted member.
-  const punctual = present.filter(({ pendingAdvanceTicks }) => pendingAdvanceTicks === 0);
-  if (isProtectedByLeases(leader, punctual, members, assumptions)) return true;
+  const withNormalTimers = connected.filter(({ pendingAdvanceTicks }) => pendingAdvanceTicks === 0);
+  if (isProtectedByLeases(leader, withNormalTimers, members, assumptions)) return true;
 
-  // With PreVote, an isolated member cannot campaign, and no message can depose it. So it matters only
-  // if it can return.
-  const mayReturn = present.length < members.length && restarts + heals > 0;
-  if (mayReturn || punctual.length < present.length) return false;
+  // With PreVote, an isolated member cannot raise its term, and no message reaches it. So it matters
+  // only if it can return.
+  const mayReturn = connected.length < members.length && restarts + heals > 0;
+  if (mayReturn || withNormalTimers.length < connected.length) return false;
 
-  const others = present.filter((member) => member !== leader);
+  const others = connected.filter((member) => member !== leader);
   if (!others.every((member) => willFollow(member, leader.node, assumptions))) return false;
 
-  const inFlight = present.flatMap(({ inbox }) => inbox);
+  const inFlight = connected.flatMap(({ inbox }) => inbox);
   return !inFlight.some(({ message }) => mayChallenge(message, leader.node, members));
 }
 
@@ -59,19 +63,19 @@ export function hasLastingLeader(
  */
 function isProtectedByLeases(
   leader: Member,
-  punctual: readonly Member[],
+  withNormalTimers: readonly Member[],
   members: readonly Member[],
   assumptions: Assumptions,
 ): boolean {
   const { id, term } = leader.node;
-  if (!hasLease(assumptions.rules) || !punctual.includes(leader)) return false;
+  if (!hasLease(assumptions.rules) || !withNormalTimers.includes(leader)) return false;
 
   const holdsLease = (member: Member): boolean =>
     member.node.term === term &&
     member.node.lead === id &&
     lastTerm(member.node.log) === term &&
     (member === leader || willFollow(member, leader.node, assumptions));
-  const holders = punctual.filter(holdsLease).map(({ node }) => node.id);
+  const holders = withNormalTimers.filter(holdsLease).map(({ node }) => node.id);
   if (!holders.includes(id) || holders.length < quorumSize(members.length)) return false;
 
   const isHarmless = ({ type, from, reject, term: sentTerm }: Message): boolean => {
@@ -80,13 +84,13 @@ function isProtectedByLeases(
   };
   return members.every(
     ({ node, inbox }) =>
-      (node.id === id || !isRival(node, leader.node)) &&
+      (node.id === id || !competesWithLeader(node, leader.node)) &&
       !node.votes.some(({ from, granted }) => granted && holders.includes(from)) &&
       inbox.every(({ message }) => isHarmless(message)),
   );
 }
 
-const isRival = ({ term, role }: NodeState, leader: NodeState): boolean =>
+const competesWithLeader = ({ term, role }: NodeState, leader: NodeState): boolean =>
   term > leader.term || role === "candidate" || role === "leader";
 
 function willPassQuorumCheck(leader: Member, assumptions: Assumptions): boolean {
@@ -95,14 +99,18 @@ function willPassQuorumCheck(leader: Member, assumptions: Assumptions): boolean 
   return hasTimeForResponses || isQuorumActive(leader.node, assumptions.rules);
 }
 
-/** Tests whether a member is no rival of the leader, and will hear from the leader before it can time out. */
+/**
+ * Tests whether a member does not compete with the leader, and will hear from it before it can time
+ * out.
+ */
 function willFollow(member: Member, leader: NodeState, assumptions: Assumptions): boolean {
   const { node, inbox } = member;
-  if (isRival(node, leader)) return false;
+  if (competesWithLeader(node, leader)) return false;
 
   const knowsThisLeader = node.term === leader.term && node.lead === leader.id;
   if (!knowsThisLeader) {
-    // While a new leader's first append is in flight, a timeout would be a collision.
+    // The member is about to get the new leader's first append. A timeout before that would be a
+    // collision, which is excluded.
     return inbox.some(({ message: { type, term } }) => type === "MsgApp" && term === leader.term);
   }
 

@@ -91,9 +91,12 @@ function createMemberRelaxer(cluster: ClusterTransitionSystem, assumptions: Assu
 }
 
 /**
- * Applies difference 2 once the last write is over, which no member can tell by itself. If a leader then has a
- * response that could be delivered at once, only that leader takes a step. Its steps include that delivery, with
- * which any execution can be made to begin.
+ * Applies difference 2 once no more writes can come, which takes the whole state to tell. If a leader
+ * then has a response that could be delivered at once, only that leader's steps are explored (an *ample
+ * set*, in partial-order reduction). They include that delivery, with which any execution can be made
+ * to begin.
+ *
+ * The returned function gives that leader's index, or -1 if there is none.
  */
 function createAmpleLeaderFinder(cluster: ClusterTransitionSystem, assumptions: Assumptions) {
   const withoutWrites = { ...assumptions, mayWrite: false };

@@ -1,7 +1,11 @@
 /**
- * Finds the most campaigns or step-downs with PreVote, if messages take time and no timeouts collide.
- * The longest path in relaxed-cluster.ts is an upper bound. It may be too high, so it is reported only
- * with a real execution that attains it. Otherwise the exact search takes over.
+ * Finds the worst-case number of campaigns or step-downs with PreVote, when messages take time, and no
+ * timeout expires during another member's election.
+ *
+ * The exact model is often too large for that. So we count along the longest path of a smaller model
+ * that has more executions (relaxed-cluster.ts), which gives an upper bound. Suppose that it is 3
+ * campaigns. It may be too high, so we report it only once a random walk in the exact model has had 3
+ * campaigns too. Otherwise the exact search takes over.
  */
 
 import { explainBoundsHit } from "#checker/core/exhaustive/incompleteness.ts";
@@ -37,7 +41,7 @@ export const roundBoundProof: Method<Count> = {
     if (!assumesFairTimeouts(setup.searchConfig.network))
       throw new ProofFailure("it does not count the rounds of concurrent elections");
     const { states, bounds } = await proveUpperBounds(setup, properties, allotted);
-    // If no execution attains a bound, the exact search needs the time. It is larger than the proof's.
+    // Keep half of the time for the exact search, which has to run if no execution attains a bound.
     const limits = allotted.share(1 / 2);
     const findings: Finding[] = [];
     for (const [i, property] of properties.entries()) {
@@ -74,7 +78,7 @@ export async function proveUpperBounds(
 /** The random steps to spend on finding a worst-case execution. They take a second or two. */
 const searchSteps = 40_000;
 
-/** An execution that is found within this many steps leaves the rest of them for finding a shorter one. */
+/** We look for a shorter execution only until this many steps are spent in total. */
 const shorteningSteps = 2000;
 
 /** Returns the trace of a random execution with this count and no collision, or null if it finds none in time. */
@@ -89,7 +93,7 @@ async function findWorstCaseExecution(
   const start = new Path(cluster.initial[0], (state) =>
     listEnabledSteps(cluster, state).filter((step) => !isCollision(step, cluster)),
   );
-  // That is time for a few timeouts per round, even while heartbeats are exchanged.
+  // This leaves time for a few timeouts per round, even while heartbeats are exchanged.
   const maxLength = 10 * count * setup.scenario.members * setup.scenario.electionTick;
   const best =
     count === 0 ? start : await findShortWalk(start, { label, count, maxLength }, limits);

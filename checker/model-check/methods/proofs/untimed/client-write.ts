@@ -1,13 +1,19 @@
 /**
- * Proves `EventuallyCommitted` in the untimed model. As in exhaustive/progress/write/, one write is
- * submitted once the cluster has settled, at any time and to any connected member, and no fault
- * follows it. Every settled state of the real model has a counterpart on a fair untimed cycle.
- * Terms are not normalized here: there is no campaign, and the numbering of a
- * canonical state already covers the index of one more entry.
+ * Proves `EventuallyCommitted` in the untimed model (model.ts): a write to a stable cluster gets
+ * committed.
  *
- * The proof keeps no history. It asks for more instead: nobody campaigns, and in the end every connected
- * member has committed an entry of the leader's term at the index after the settled log. Only the
- * write can be that entry. untimed-proof.ts deals with a write that comes earlier.
+ * As in exhaustive/progress/write/, one write is submitted once the cluster has settled, at any time
+ * and to any connected member, and no fault follows it. Every settled state of the real model has a
+ * counterpart on a fair untimed cycle (a *recurrent* state), so we start from those. untimed-proof.ts
+ * deals with a write that comes earlier.
+ *
+ * The proof keeps no history with which to track the write. It shows something stronger instead: nobody
+ * campaigns, and in the end every connected member has committed an entry of the leader's term at the
+ * index after the settled log. For example, if the log ends at index 7, they all commit index 8. Only
+ * the write can be that entry.
+ *
+ * Terms are not normalized here: there is no campaign, and the numbering of a canonical state already
+ * covers the index of one more entry.
  */
 
 import { groupBy } from "es-toolkit";
@@ -43,16 +49,17 @@ export async function proveWriteCommits(
   limits: Limits,
   quorum: QuorumRule | undefined,
 ): Promise<number | null> {
-  const led = recurrent.filter((state) => hasLeaderWithQuorum(toModelMembers(state), quorum));
-  if (led.length === 0 || !led.every((state) => isLogCommittedOnAll(toModelMembers(state), quorum)))
+  const withLeader = recurrent.filter((state) => hasLeaderWithQuorum(toModelMembers(state), quorum));
+  if (withLeader.length === 0 || !withLeader.every((state) => isLogCommittedOnAll(toModelMembers(state), quorum)))
     return null;
   // With the built-in rules, a member that knows no leader is offered no write. The search below
   // would then miss a write to that member.
-  if (!led.every((state) => isLeaderFollowedByAll(toModelMembers(state), quorum))) return null;
-  // A declared quorum may let a member lead alone. If it is isolated, the write would never reach it here.
-  const leaders = led.flatMap((state) => listLeadersWithQuorum(toModelMembers(state), quorum));
+  if (!withLeader.every((state) => isLeaderFollowedByAll(toModelMembers(state), quorum))) return null;
+  // A module's custom quorum may let a member lead alone. If it is isolated, this search would never
+  // give it the write.
+  const leaders = withLeader.flatMap((state) => listLeadersWithQuorum(toModelMembers(state), quorum));
   if (leaders.some(({ isolated }) => isolated)) return null;
-  const statesByEntry = groupBy(led, (state) => JSON.stringify(listNextEntries(state, quorum)));
+  const statesByEntry = groupBy(withLeader, (state) => JSON.stringify(listNextEntries(state, quorum)));
   let states = 0;
   try {
     for (const settled of Object.values(statesByEntry)) {

@@ -42,8 +42,8 @@ export function findFairRecurrence(graph: UntimedGraph): FairRecurrence {
   const { states, starts, targets, memberCount } = graph;
   const components = findSccsCached(graph, 0);
   const { componentOf } = components;
-  // A *thread* is a member in a state. Within a component, every edge can be undone by a path, so the
-  // threads that one member can reach form an equivalence class.
+  // A *thread* is a pair of a state and one of its members. Within a component, a path leads back from
+  // every edge, so the threads that one member can reach form an equivalence class.
   const threads = new DisjointSets(states * memberCount);
   const servedThreads: number[] = [];
   const labelsOf = unionOfLabelsByComponent(graph, components, 0);

@@ -30,7 +30,7 @@ import { hasRunningLeader, listHandlingSteps, type UntimedCluster } from "./sile
 import { copyUntimedMember, memberWithId, type UntimedMember, type UntimedState } from "./state.ts";
 
 /**
- * Drops obsolete responses, tallies and votes. Also forgets the silence of each member that has no
+ * Drops obsolete responses, tallies and votes. It also forgets the timer of each member that has no
  * running leader, and expired leases once the network is empty (silence.ts).
  */
 export function forgetPast(cluster: UntimedCluster, state: UntimedState): UntimedState {
@@ -110,7 +110,8 @@ export function isObsolete(
 }
 
 function isAwaited(response: UntimedMessage, { node, advance }: UntimedMember): boolean {
-  // A late tick advance can start a pre-vote before the response arrives.
+  // After a restart, etcd advances the timer. If that is "late" (state.ts), it can start a pre-vote
+  // before the response arrives.
   if (response.type === "MsgPreVoteResp") return node.role === "preCandidate" || advance === "late";
   if (response.term !== node.term) return false;
   return response.type !== "MsgVoteResp" || node.role === "candidate";

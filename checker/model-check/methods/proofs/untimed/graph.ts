@@ -21,7 +21,10 @@ import { StateNumbering } from "./symmetry.ts";
 
 export interface UntimedGraph extends StateGraph {
   readonly memberCount: number;
-  /** For each edge, the members to which it is fair: they are down, or tick and have their timers reset. */
+  /**
+   * For each edge, the members that it treats fairly: they are down, or they tick and have their timers
+   * reset.
+   */
   readonly served: readonly MemberSet[];
   /** For each edge, the position in its target of each member of its source, in three bits each. */
   readonly permutations: readonly number[];
@@ -40,7 +43,7 @@ export const readPosition = (packed: number, i: number): number =>
 const packPosition = (i: number, position: number): number => position << (bitsPerMember * i);
 
 /**
- * Explores the model depth first, because an unbounded term is then noticed early.
+ * Explores the model depth first, so that terms which grow without bound are noticed early.
  *
  * @param initial - The states to start from. The last one becomes state 0.
  * @param visit - Called once for each stored state.
@@ -137,7 +140,10 @@ const selectMembers = (
   isSelected: (member: UntimedMember) => boolean,
 ): MemberSet => members.reduce((bits, member, i) => bits | (Number(isSelected(member)) << i), 0);
 
-/** Adds a loop to a state in which every member is down, because no member has to restart. */
+/**
+ * Lists a state's edges. If every member is down, it adds a self-loop, because the cluster may stay
+ * that way forever.
+ */
 function listEdgesOrIdle(model: UntimedModel, state: UntimedState): readonly UntimedEdge[] {
   const edges = model.listEdges(state);
   if (state.members.some(({ up }) => up)) return edges;

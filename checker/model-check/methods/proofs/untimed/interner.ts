@@ -1,11 +1,13 @@
 /**
- * The nodes and messages of the untimed model (model.ts). They are interned: equal ones are the same
- * object, so the search compares them with `===`, and caches each step on its node.
+ * Defines the nodes and messages of the untimed model (model.ts). They are interned: equal ones are the
+ * same object, so the search compares them with `===`, and caches each step on its node.
  *
  * A node is also described in two parts, so that members can be renamed cheaply (symmetry.ts):
- * - Its *shape* numbers everything that holds no member ID, such as its role, term and log.
- * - Its *relations* number what it records about each member: whether it is that member, follows
- *   it or has voted for it, and that member's vote and progress.
+ * - Its *shape* is a number that identifies everything without a member ID, such as its role, term and
+ *   log.
+ * - Its *relations* have one number for each member. That identifies what the node records about the
+ *   member: whether it is that member, follows it or has voted for it, and that member's vote and
+ *   progress.
  *
  * For example, two followers that have voted for the same leader and have the same log have the same
  * shape. Their relations are the same numbers in another order.
@@ -22,9 +24,12 @@ import type { RaftRules } from "#model/raft/rules.ts";
 import { copyNode, copyProgress } from "#model/raft/update.ts";
 import { relabelMessage, relabelNode, type MemberPermutation } from "#model/reductions/relabel.ts";
 
-/** A node without its election timer. It repeats the fields that every step reads, to save a cache miss. */
+/**
+ * A node without its election timer. `term`, `role` and `lead` are copied from `state`, because every
+ * step reads them, and that saves a cache miss.
+ */
 export interface UntimedNode extends Pick<NodeState, "term" | "role" | "lead"> {
-  /** Numbers the nodes from 0. */
+  /** A unique number, counted from 0. */
   readonly number: number;
   readonly state: NodeState;
   readonly isLeader: boolean;
@@ -39,14 +44,14 @@ export interface UntimedNode extends Pick<NodeState, "term" | "role" | "lead"> {
 
 export interface UntimedMessage extends Pick<Message, "type" | "term"> {
   readonly message: Message;
-  /** Numbers the messages from 1. */
+  /** A unique number, counted from 1. */
   readonly id: number;
   /** The indexes of the sender and the receiver. Their IDs are in `message`. */
   readonly from: number;
   readonly to: number;
   /** Whether a leader or a candidate sent the message, and expects a response. */
   readonly isRequest: boolean;
-  /** Numbers the fields other than the sender and the receiver, from 1. */
+  /** Identifies the fields other than the sender and the receiver. It is at least 1. */
   readonly shape: number;
 }
 
@@ -70,12 +75,18 @@ export interface UntimedStep {
   readonly node: UntimedNode;
   readonly sent: readonly UntimedMessage[];
   readonly resetsTimer: boolean;
-  /** Whether the step is possible within `electionTick` ticks of a reset. */
+  /**
+   * Whether the step is possible within `electionTick` ticks of a timer reset, while the leader's lease
+   * holds.
+   */
   readonly isPossibleInLease: boolean;
-  /** Whether it is possible later than that. */
+  /** Whether the step is possible after that lease has expired. */
   readonly isPossibleAfterLease: boolean;
   readonly edgeLabels: number;
-  /** Whether a leader is unchanged, or another node keeps its entries and at least its commit index. */
+  /**
+   * True if a leader is unchanged, or if another node keeps its entries and commits. partial-order.ts
+   * relies on this.
+   */
   readonly isMonotonic: boolean;
 }
 
@@ -117,7 +128,7 @@ export class UntimedInterner {
     return this.#findOrAdd(shape, relations, () => state);
   }
 
-  /** Returns a node with other member IDs. Only a node that is new has to be serialized for that. */
+  /** Returns a node with its member IDs permuted. This is cheap if the result is already interned. */
   renameNode(node: UntimedNode, permutation: MemberPermutation): UntimedNode {
     const relations = node.relations.map((_, i) => node.relations[permutation.indexOf(i)]!);
     return this.#findOrAdd(node.shape, relations, () => relabelNode(node.state, { permutation }));

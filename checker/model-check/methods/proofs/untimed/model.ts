@@ -7,7 +7,6 @@
  * later. This model keeps only that distinction, so its size does not depend on the timeout.
  *
  * ## Soundness
- *
  * Every execution of the exact model has a counterpart here, with the same campaigns, elections and
  * step-downs. So what holds here holds there. The reverse is false: this model lets three followers
  * time out in any order, even if their real timers allow only one. Each part of the argument is in
@@ -40,12 +39,12 @@ import type { UntimedSteps } from "./steps.ts";
 import { classifyAdvance } from "./transitions.ts";
 
 /**
- * What the argument covers. The budgets of retries and expiries have no effect without reads and
- * free timers.
+ * The model features that the argument covers. The last two are harmless, because those budgets have no
+ * effect without reads and free timers.
  */
 export const untimedFeatures: readonly Feature[] = [
   ...featureGroups.memberFaults,
-  // The proof lets faults strike in any role, which only adds executions.
+  // The proof injects faults into leaders too, which only adds executions.
   "sparesLeaders",
   "proposals",
   "loss",
@@ -58,9 +57,11 @@ export const untimedFeatures: readonly Feature[] = [
 ];
 
 /**
- * An exchange of messages need not end: a follower that has committed more than its leader has may
- * answer every append with an index that causes another. Edges of bounded length turn that into a
- * cycle of stored states, on which fairness.ts finds that time stops. Any bound is sound.
+ * Limits how many steps `#extend` merges into one edge. Any limit is sound.
+ *
+ * An exchange of messages need not end: a follower that has committed more than its leader may reply to
+ * every append with an index that causes another. With a limit, that becomes a cycle of stored states,
+ * in which fairness.ts detects that time stops.
  */
 const maxStepsPerEdge = 100;
 
@@ -70,8 +71,9 @@ export class UntimedModel {
   readonly #cluster: UntimedCluster;
 
   /**
-   * @param renumber - Is null if terms and indexes keep their true values.
-   * @param omitsForwarding - Whether only leaders get writes. `mayOmitForwarding` says if that is sound.
+   * @param renumber - Normalizes terms and indexes. Null if they keep their true values.
+   * @param omitsForwarding - Whether only leaders get writes. `mayOmitForwarding` says if that is
+   *   sound.
    */
   constructor(
     setup: ModelSetup,
@@ -100,7 +102,8 @@ export class UntimedModel {
     let edge = first;
     for (let steps = 1; steps < maxStepsPerEdge; steps += 1) {
       const next = this.#findForcedEdge(edge.target);
-      // A label is one bit, so an edge with two campaigns would count as one.
+      // Each label is one bit, so an edge with two campaigns would count as having one. End the edge
+      // before the second.
       if (next === null || (next.edgeLabels & edge.edgeLabels) !== 0) break;
       edge = {
         target: next.target,

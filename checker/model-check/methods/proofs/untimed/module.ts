@@ -51,10 +51,11 @@ import {
 import type { UntimedProtocol } from "./step-auditor.ts";
 
 /**
- * Adapts a loaded module. Its functions throw {@link ProofFailure} or a `VariantModuleContractError`.
+ * Wraps a loaded module as the protocol of the untimed model. The returned functions throw {@link
+ * ProofFailure} or a `VariantModuleContractError`.
  *
  * @param normalizedFromTerm - The initial term if terms are renumbered, otherwise null.
- * @param maxSteps - The number of calls of the module at which they throw {@link LimitReachedError}.
+ * @param maxSteps - After this many calls of the module, they throw {@link LimitReachedError}.
  */
 export function adaptModule(
   variant: RaftVariant,
@@ -66,7 +67,8 @@ export function adaptModule(
   const { branches } = getVariantModuleTransitions(variant.rules)!;
 
   let steps = 0;
-  // The node has a timeout here, which decides by itself whether a tick fires.
+  // The node has a concrete timeout here, which decides whether a tick expires. So `fires` is not
+  // needed.
   const stepWithTimeout: UntimedStepFunction = (node, input, rules) => {
     steps += 1;
     if (steps > maxSteps) throw new LimitReachedError("states");
@@ -99,9 +101,10 @@ const withTimeout = (node: NodeState, timeout: number): NodeState =>
   copyNode(node, { timeout, timeoutOpen: false });
 
 /**
- * Returns draws that vary with the runs that are made anyway. Each draw takes every value as the
- * timeout does, and the distance between two draws takes every value as the timer does. For example,
- * with T = 10, a timeout of 13 and a timer of 2 give 13, 15, 17 and 19.
+ * Chooses the random timeouts (draws) that a step may use. We derive them from the timer and the
+ * timeout, which vary between runs anyway, so that they cost no extra runs. Each draw takes every value
+ * as the timeout does, and the distance between two draws takes every value as the timer does. For
+ * example, with T = 10, a timeout of 13 and a timer of 2 give 13, 15, 17 and 19.
  */
 const chooseDraws = ({ timeout, electionElapsed }: NodeState, { electionTick }: RaftRules) =>
   range(maxDraws).map((i) => electionTick + ((timeout + i * electionElapsed) % electionTick));
@@ -130,9 +133,10 @@ function runWithEachTimeout(
 }
 
 /**
- * Runs a step with each timeout and with each renaming, but not with each pair of them. The renamings
- * are dealt out to the timeouts like cards. For example, three timeouts get the renamings {0, 3},
- * {1, 4} and {2}. The deal starts one place later at each value of the timer, so the pairs vary.
+ * Runs a step with each timeout and with each renaming of the members, but not with each pair of them,
+ * which would be too slow. The renamings are assigned to the timeouts round-robin. For example, three
+ * timeouts get the renamings {0, 3}, {1, 4} and {2}. The assignment shifts by one at each value of the
+ * timer, so the pairs vary.
  */
 function runWithEachTimeoutAndRenaming(
   step: UntimedStepFunction,
@@ -140,16 +144,16 @@ function runWithEachTimeoutAndRenaming(
 ): RaftStepResult[] {
   const timeouts = listTimeouts(node, input, rules);
   const renamings = listRenamings(classifyMembers(node, input, rules));
-  const hands = Math.min(timeouts.length, renamings.length);
+  const groupCount = Math.min(timeouts.length, renamings.length);
   // Each member may have its own rule for timing out, so each takes this tick with every timeout.
   const isElectionTick = input.kind === "tick" && node.role !== "leader";
   const rotations = isElectionTick ? listRotations(rules) : [];
 
   return timeouts.flatMap((timeout, i) => {
-    const hand = (i + node.electionElapsed) % hands;
-    const dealt = renamings.filter((_, j) => j % hands === hand);
+    const group = (i + node.electionElapsed) % groupCount;
+    const assigned = renamings.filter((_, j) => j % groupCount === group);
     const before = withTimeout(node, timeout);
-    return [...rotations, ...dealt].map((ids) => stepRenamed(step, ids, before, input, rules));
+    return [...rotations, ...assigned].map((ids) => stepRenamed(step, ids, before, input, rules));
   });
 }
 

@@ -7,21 +7,18 @@
  *
  * ## Soundness
  *
- * The reduction applies only while all traffic goes through one member, the *hub*: the hub sent every
- * request in flight, and will receive every other message. Usually the hub is the leader or a candidate.
- * No clock ticks while a message is in flight, and a member that gets a request only responds to the
- * sender (step-assumptions.ts checks this). So the other members cannot affect each other.
+ * The reduction applies only while all traffic goes through one *central member*: it sent every request
+ * in flight, and will receive every other message. Usually it is the leader or a candidate. No clock
+ * ticks while a message is in flight, and a member that gets a request only responds to the sender
+ * (step-assumptions.ts checks this). So the other members cannot affect each other.
  *
  * There are three cases. The argument for each stands above the function that implements it.
+ * 1. A request is in flight: explore only the steps of its receiver.
+ * 2. Only responses are in flight: explore only the steps of the central member.
+ * 3. Only responses are in flight, and they commute: deliver only the oldest.
  *
- * | Case | In flight                             | What is explored                    |
- * | ---- | ------------------------------------- | ----------------------------------- |
- * | 1    | A request                             | The steps of the request's receiver |
- * | 2    | Only responses                        | The steps of the hub                |
- * | 3    | Only responses, and they commute      | The oldest response                 |
- *
- * `state.budget` counts the faults, repairs and writes that may still happen. Members are given by their
- * indexes in `state.members`.
+ * `state.budget` counts the faults, repairs and writes that may still happen. Members are given by
+ * their indexes in `state.members`.
  */
 
 import { noNode } from "#model/raft/ids.ts";
@@ -46,7 +43,7 @@ import { mayPropose } from "./writes.ts";
 type Reduction =
   | { readonly kind: "none" }
   | { readonly kind: "receiverFirst"; readonly receiver: number }
-  | { readonly kind: "hubFirst"; readonly hub: number }
+  | { readonly kind: "hubFirst"; readonly central: number }
   | { readonly kind: "oldestResponseFirst" };
 
 /** Lists the edges from a state that the search must explore. */
@@ -58,16 +55,16 @@ export function listNecessaryEdges(cluster: UntimedCluster, state: UntimedState)
     case "receiverFirst":
       return listStepsOf(cluster, state, onlyMember(reduction.receiver));
     case "hubFirst":
-      return listStepsOf(cluster, state, selectHubAndItsReceivers(cluster, state, reduction.hub));
+      return listStepsOf(cluster, state, selectCentralAndItsReceivers(cluster, state, reduction.hub));
     case "oldestResponseFirst":
       return listOldestDeliveries(cluster, state);
   }
 }
 
 /**
- * Returns the same edges as {@link listNecessaryEdges} if all that can happen next is the delivery of one
- * message. Otherwise returns null, without the cost of listing them. model.ts uses this to skip over states
- * that leave no choice, so null is always a safe answer.
+ * Returns the same edges as {@link listNecessaryEdges} if all that can happen next is the delivery of
+ * one message. Otherwise returns null, without the cost of listing them. model.ts uses this to skip
+ * over states that leave no choice, so returning null is always safe.
  */
 export function listForcedDeliveries(
   cluster: UntimedCluster,
@@ -86,12 +83,12 @@ export function listForcedDeliveries(
 }
 
 function chooseReduction(cluster: UntimedCluster, state: UntimedState): Reduction {
-  const hub = findCentralMember(state.messages);
-  if (hub === null || mayBypassHub(cluster, state, hub) || mayHubReconnect(state, hub))
+  const central = findCentralMember(state.messages);
+  if (central === null || mayStartOtherExchange(cluster, state, central) || mayCentralReconnect(state, central))
     return { kind: "none" };
 
   if (state.messages.some(({ isRequest, type }) => isRequest || !isResponseType(type))) {
-    const receiver = findFirstReceiver(cluster, state, hub);
+    const receiver = findFirstReceiver(cluster, state, central);
     return receiver === null ? { kind: "none" } : { kind: "receiverFirst", receiver };
   }
 
@@ -99,12 +96,12 @@ function chooseReduction(cluster: UntimedCluster, state: UntimedState): Reductio
   // a whole series of responses, which the tests of single steps cannot show for a user's module.
   const mayOthersGetWrite = state.budget.proposals > 0 && !cluster.omitsForwarding;
   if (mayOthersGetWrite || cluster.steps.isModule) return { kind: "none" };
-  if (mayOldestResponseGoFirst(cluster, state, hub)) return { kind: "oldestResponseFirst" };
-  return { kind: "hubFirst", hub };
+  if (mayOldestResponseGoFirst(cluster, state, central)) return { kind: "oldestResponseFirst" };
+  return { kind: "hubFirst", central };
 }
 
 /** Tests whether another member may start an exchange of its own before the network is empty. */
-function mayBypassHub(cluster: UntimedCluster, state: UntimedState, hub: number): boolean {
+function mayStartOtherExchange(cluster: UntimedCluster, state: UntimedState, central: number): boolean {
   const { members, messages, budget } = state;
   // etcd fast-forwards the election timer after a restart. If that is "late", it can start a campaign.
   if (members.some(({ advance }) => advance === "late")) return true;
@@ -113,19 +110,19 @@ function mayBypassHub(cluster: UntimedCluster, state: UntimedState, hub: number)
   if (!mayWrite) return false;
   // Only the hub gets votes, so no other member becomes a leader before the network is empty.
   if (cluster.omitsForwarding)
-    return members.some((_, i) => i !== hub && mayPropose(cluster, state, i));
+    return members.some((_, i) => i !== central && mayPropose(cluster, state, i));
   // In a module, any member may act on a write. The built-in rules pass the write to the member's leader.
   if (cluster.steps.isModule) return true;
-  const hubId = members[hub]!.node.state.id;
-  return members.some(({ node }) => node.lead !== noNode && node.lead !== hubId);
+  const centralId = members[central]!.node.state.id;
+  return members.some(({ node }) => node.lead !== noNode && node.lead !== centralId);
 }
 
 /**
  * Tests whether a partition of the hub may heal. The order of steps then matters, because a response that
  * is sent before the heal is lost, while the same response arrives if it is sent afterwards.
  */
-const mayHubReconnect = ({ members, budget }: UntimedState, hub: number): boolean =>
-  budget.heals > 0 && (budget.partitions > 0 || members[hub]!.isolated);
+const mayCentralReconnect = ({ members, budget }: UntimedState, central: number): boolean =>
+  budget.heals > 0 && (budget.partitions > 0 || members[central]!.isolated);
 
 /**
  * Case 1: finds a member that has a request waiting, and whose steps can precede all others.
@@ -145,26 +142,26 @@ const mayHubReconnect = ({ members, budget }: UntimedState, hub: number): boolea
 function findFirstReceiver(
   cluster: UntimedCluster,
   state: UntimedState,
-  hub: number,
+  central: number,
 ): number | null {
   const { members, messages, budget } = state;
   // If the hub crashes and restarts, an early response is lost, while a late response arrives. Both
   // orders are equivalent only if the restarted hub ignores the response. The built-in rules do so
   // unless the response has a higher term. Of a module, we cannot know.
-  const mayHubRestart = budget.restarts > 0 && (budget.crashes > 0 || !members[hub]!.up);
-  if (mayHubRestart && cluster.steps.isModule) return null;
-  const hubTerm = members[hub]!.node.term;
+  const mayCentralRestart = budget.restarts > 0 && (budget.crashes > 0 || !members[central]!.up);
+  if (mayCentralRestart && cluster.steps.isModule) return null;
+  const centralTerm = members[central]!.node.term;
   const mayGoFirst = ({ isMonotonic, sent }: UntimedStep): boolean => {
-    const affectsRestartedHub =
-      mayHubRestart && sent.some((response) => raisesTerm(response, hubTerm));
-    return isMonotonic && !affectsRestartedHub;
+    const mattersAfterRestart =
+      mayCentralRestart && sent.some((response) => raisesTerm(response, centralTerm));
+    return isMonotonic && !mattersAfterRestart;
   };
 
   // Only the oldest request for each member can arrive next.
   let examined = noMembers;
   for (const message of messages) {
     const receiver = message.to;
-    if (receiver === hub || hasMember(examined, receiver)) continue;
+    if (receiver === central || hasMember(examined, receiver)) continue;
     examined |= onlyMember(receiver);
     if (listHandlingSteps(cluster, members[receiver]!, message).every(mayGoFirst)) return receiver;
   }
@@ -179,19 +176,19 @@ function findFirstReceiver(
  * first receives what the hub sends in that step, and would otherwise miss it. The step may also be a
  * write, which the hub sends to everyone.
  */
-function selectHubAndItsReceivers(
+function selectCentralAndItsReceivers(
   cluster: UntimedCluster,
   state: UntimedState,
-  hub: number,
+  central: number,
 ): MemberSet {
   const { members, messages, budget } = state;
-  let selected = onlyMember(hub);
+  let selected = onlyMember(central);
   const mayRepair = budget.restarts + budget.heals > 0;
   if (!mayRepair) return selected;
-  if (mayPropose(cluster, state, hub)) return allMembers;
+  if (mayPropose(cluster, state, central)) return allMembers;
 
   for (const response of messages) {
-    for (const { sent } of listHandlingSteps(cluster, members[hub]!, response)) {
+    for (const { sent } of listHandlingSteps(cluster, members[central]!, response)) {
       for (const { to } of sent) selected |= onlyMember(to);
     }
   }
@@ -202,29 +199,29 @@ function selectHubAndItsReceivers(
 function mayOldestResponseGoFirst(
   cluster: UntimedCluster,
   state: UntimedState,
-  hub: number,
+  central: number,
 ): boolean {
   const { members, messages, budget } = state;
-  const { node } = members[hub]!;
+  const { node } = members[central]!;
   // A higher term makes the hub step down, so it matters which responses it has handled by then.
   if (messages.some((response) => raisesTerm(response, node.term))) return false;
 
   // What a leader sends for a write depends on the responses that it has handled. A candidate can get a
   // write only once it has won, and it then ignores the remaining votes.
-  if (mayPropose(cluster, state, hub)) return false;
+  if (mayPropose(cluster, state, central)) return false;
 
   const oldest = messages[0]!;
-  const reactions = listHandlingSteps(cluster, members[hub]!, oldest);
+  const reactions = listHandlingSteps(cluster, members[central]!, oldest);
   const mayFaultIntervene = budget.crashes + budget.restarts + budget.partitions + budget.heals > 0;
 
   if (node.isLeader) {
     // A leader that stays in office, and has nothing left to commit, has an independent exchange with
     // each follower. Steps of different exchanges commute.
-    const keepsOffice =
+    const staysLeader =
       !mayFaultIntervene && members.every((other) => other.node.term <= node.term);
     const hasCommittedLog = node.state.commit === lastIndex(node.state.log);
-    const answersOnlySender = ({ sent }: UntimedStep) => sent.every(({ to }) => to === oldest.from);
-    return keepsOffice && hasCommittedLog && reactions.every(answersOnlySender);
+    const repliesOnlyToSender = ({ sent }: UntimedStep) => sent.every(({ to }) => to === oldest.from);
+    return staysLeader && hasCommittedLog && reactions.every(repliesOnlyToSender);
   }
 
   // No set of votes both wins and loses, so a campaign has the same result in any order.

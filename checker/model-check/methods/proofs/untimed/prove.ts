@@ -7,7 +7,7 @@
  * the real model, but nothing that it finds is a counterexample. For example, if none of its paths
  * has more than 6 campaigns, no real execution has, although the real worst case may be only 4.
  *
- * This file decides which of two reductions to use, explores the model, and reads off the results.
+* This file decides which of two state-space reductions to use, explores the model, and reads off the results.
  * - *Normalization* merges states that differ only in how terms and indexes are numbered (renumber.ts).
  * - *Symmetry* merges states that differ only in the IDs of the members (symmetry.ts).
  */
@@ -113,8 +113,9 @@ export async function proveWithoutTickCounters(
 }
 
 /**
- * A module is called for many renamings and timeouts of each step, so a limit on states must also limit those
- * calls. Five members need millions. With more, one step can take thousands, and the proof would take hours.
+ * Limits the calls of a module's step function. It is called for many renamings and timeouts of each
+ * step, so a limit on states alone would not bound the time. Five members need millions of calls. With
+ * more members, one step can take thousands, and the proof would take hours.
  */
 const computeMaxModuleSteps = ({ scenario }: ModelSetup, { options }: Limits): number =>
   (scenario.members <= 5 ? 10 : 1) * Math.max(options.maxStates, 200_000);
@@ -207,6 +208,7 @@ function proveWrite(
   return proveWriteCommits(unnormalized, settled, limits, findDeclaredQuorum(setup.variant.rules));
 }
 
+/** Tests whether to normalize terms and indexes (renumber.ts). */
 function shouldNormalize(
   cluster: ClusterTransitionSystem,
   initialNodes: readonly NodeState[],
@@ -214,8 +216,8 @@ function shouldNormalize(
   // Term 0 is never renumbered.
   if (initialNodes.some(({ term }) => term === 0)) return false;
 
-  // To be normalized, a user's module must pass an audit, or the proof fails. PreVote keeps members
-  // from raising their terms forever, so a module that has it need not take that risk.
+  // Normalization requires a user's module to pass an audit, or the proof fails. PreVote keeps terms
+  // bounded anyway, so we spare a module with PreVote that risk.
   const isModuleWithPreVote = cluster.memberRules.every(({ preVote, module }) => preVote && module);
   return !isModuleWithPreVote;
 }

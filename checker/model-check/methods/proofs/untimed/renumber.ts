@@ -41,7 +41,7 @@ import type { UntimedInterner, UntimedMessage, UntimedNode } from "./interner.ts
 import { copyUntimedMember, type UntimedState } from "./state.ts";
 import type { UntimedSteps } from "./steps.ts";
 
-/** Lists the renumbered forms of a state: one, or two if a large gap has shrunk. */
+/** Lists the renumbered forms of a state: one, or two if a large gap has shrunk (see above). */
 export type Renumberer = (state: UntimedState) => readonly UntimedState[];
 
 /** Applies one particular numbering. */
@@ -82,9 +82,10 @@ export function createRenumberer(setup: ModelSetup, steps: UntimedSteps): Renumb
 
 function configureCanonicalizer(setup: ModelSetup, isModule: boolean): ClusterCanonicalizer {
   const { scenario, searchConfig } = setup;
-  // A member that is down or cut off would keep the terms of all later entries apart. Merging them
-  // nevertheless is sound if no member can be elected in the term of an existing entry. That is so in
-  // a consistent initial state, and the built-in rules preserve it, since a restart keeps the vote.
+  // The log of a member that is down or partitioned would keep the terms of all later entries distinct.
+  // Merging them anyway is sound if no member can be elected in the term of an existing entry. That is
+  // true in a consistent initial state, and the built-in rules preserve it, since a restart keeps the
+  // vote.
   const mayMergeTerms = !isModule && !mayStartInconsistent(scenario);
   return createCanonicalizer(scenario.members, {
     normalizesTerms: true,
@@ -108,8 +109,10 @@ function computeRelabeling(canonicalizer: ClusterCanonicalizer, state: UntimedSt
 
 /**
  * Returns a function that gives two states the same ID only if the same terms and indexes occur in
- * them. The ID is that of a set with one element for each node and each message. A node's element
- * numbers its *signature*, which is the canonicalizer's summary of its terms and indexes.
+ * them. Such states can share a numbering.
+ *
+ * The ID is that of a set with one element for each node and each message. A node's element identifies
+ * its *signature*, which is the canonicalizer's summary of its terms and indexes.
  */
 function createNumberIdentifier(
   canonicalizer: ClusterCanonicalizer,

@@ -1,24 +1,23 @@
 /**
- * What the untimed model (model.ts) keeps instead of an election timer.
+ * Defines what the untimed model (model.ts) keeps instead of an election timer.
  *
- * A member's *silence* is the number of times that its leader has ticked since the member's timer
- * was reset. It is counted only up to a small limit. For example, the limit is 2 if one message may
- * be lost. A follower that misses one heartbeat has a silence of 1, and cannot time out. If its
- * leader crashes, its silence jumps to the limit, and it may time out at any moment.
+ * A member's `ticksSinceReset` counts the ticks of its *leader* since the member's own timer was reset,
+ * usually by a heartbeat. It counts only up to a small limit. For example, the limit is 2 if one
+ * message may be lost. A follower that misses one heartbeat has a count of 1, and cannot time out. If
+ * its leader crashes, its count jumps to the limit, and it may time out at any moment.
  *
  * ## Soundness
  *
- * Let T be `electionTick` and S the skew. Every limit up to T - 2S is sound. A higher one rules out more
- * executions that no real cluster has, but it takes more states to count up to it.
- *
- * - **Below the limit.** Clocks differ by at most S in either direction, so the member has ticked
- *   fewer than T times. It cannot time out, and its leader's *lease* holds: with CheckQuorum, it
- *   still ignores requests for votes.
- * - **At the limit,** nothing is assumed. The member may time out whenever the network is empty,
- *   and may treat a message as if the lease held or as if it had expired. A lease that has expired
- *   stays so until the timer is reset. We remember that only until the network is empty.
- * - A member whose leader is not a running leader is always at the limit. So is every member, if
- *   the timeout is as short as 2S.
+ * Let T be `electionTick` and S the skew. Every limit up to T - 2S is sound. A higher one rules out
+ * more executions that no real cluster has, but it takes more states to count up to it.
+ * - **Below the limit.** Clocks differ by at most S in either direction, so the member has ticked fewer
+ *   than T times. It cannot time out, and its leader's *lease* holds: with CheckQuorum, it still
+ *   ignores requests for votes.
+ * - **At the limit,** nothing is assumed. The member may time out whenever the network is empty, and
+ *   may treat a message as if the lease held or as if it had expired. A lease that has expired stays so
+ *   until the timer is reset. We remember that only until the network is empty.
+ * - A member whose leader is not a running leader is always at the limit. So is every member, if the
+ *   timeout is as short as 2S.
  * - A leader is its own leader, and may check its quorum only at the limit.
  *
  * Every step of the exact model is therefore a step here, or a tick that changes only a timer.
@@ -41,6 +40,10 @@ export interface UntimedCluster {
   readonly omitsForwarding: boolean;
 }
 
+/**
+ * Chooses the lowest limit at which a connected follower does not time out under a running leader, if
+ * that is sound.
+ */
 export function computeSilenceLimit(setup: ModelSetup, memberRules: readonly RaftRules[]): number {
   const { loss, skew } = setup.searchConfig.network;
   const shortestTimeout = Math.min(...memberRules.map(({ electionTick }) => electionTick));
@@ -69,7 +72,10 @@ export function listHandlingSteps(
   return steps.filter((step) => step.isPossibleInLease);
 }
 
-/** A crash ends a node's leadership, so a leader is always running. */
+/**
+ * Tests whether the member's leader still leads. A crash ends a leadership, so such a leader is also
+ * running.
+ */
 export const hasRunningLeader = (
   { node }: UntimedMember,
   members: readonly UntimedMember[],

@@ -1,8 +1,9 @@
 /**
- * The states and edges of the untimed model (model.ts), and the functions that copy them.
+ * Defines the states and edges of the untimed model (model.ts), in which members have no tick counters.
+ * For example, a state may say only that member 1 leads, and that member 2 has missed one heartbeat.
  *
  * This directory refers to a member by its *index* in `members`, which is its ID minus one. The
- * copies name every field, because that is faster than a spread in V8.
+ * functions that copy a state list every field, because that is faster than a spread in V8.
  */
 
 import type { RemainingBudget } from "#model/cluster/environment.ts";
@@ -32,12 +33,13 @@ export interface UntimedMember {
 }
 
 /**
- * After a restart, some releases of etcd fast-forward the election timer once peers have connected.
- * - "none": that is not due.
- * - "pending": it is due, and the timer is at 0 until then. The advance is shorter than a timeout,
- *   so it only raises the silence to its limit.
- * - "late": it is due, and the timer may not be at 0. The advance may then cause a timeout, even
- *   while messages are in flight.
+ * After a restart, some releases of etcd advance the election timer by several ticks once the peers
+ * have connected.
+ * - "none": no advance is due.
+ * - "pending": it is due, and the timer is at 0 until then. The advance is shorter than a timeout, so
+ *   it only raises `ticksSinceReset` to its limit.
+ * - "late": it is due, and the timer may not be at 0. The advance may then cause a timeout, even while
+ *   messages are in flight.
  */
 export type TickAdvance = "none" | "pending" | "late";
 
@@ -61,18 +63,18 @@ export const memberWithId = (members: readonly UntimedMember[], id: NodeId): Unt
   members[id - 1]!;
 
 /**
- * Finds the *hub*: the member that sent every request in flight, and will receive every other message.
+ * Finds the member that sent every request in flight, and will receive every other message.
  *
  * @returns Its index, or null if there is no such member or the network is empty.
  */
 export function findCentralMember(messages: readonly UntimedMessage[]): number | null {
-  let hub: number | null = null;
+  let central: number | null = null;
   for (const { isRequest, from, to } of messages) {
     const member = isRequest ? from : to;
-    if (hub !== null && member !== hub) return null;
-    hub = member;
+    if (central !== null && member !== central) return null;
+    central = member;
   }
-  return hub;
+  return central;
 }
 
 /** Returns the members in the form that properties read. Their timers and inboxes are empty. */
@@ -125,7 +127,10 @@ export const spend = (
   budget: listSpentBudgets(state.budget)[untimedBudgetKinds.indexOf(kind)]!,
 });
 
-/** States share these objects, so that symmetry.ts can cache the number of each. */
+/**
+ * Returns the result of spending each budget. It is cached so that states share these objects, by which
+ * symmetry.ts caches their numbers.
+ */
 const listSpentBudgets = memoizeByObject((budget: RemainingBudget) =>
   untimedBudgetKinds.map((kind) => ({ ...budget, [kind]: budget[kind] - 1 })),
 );

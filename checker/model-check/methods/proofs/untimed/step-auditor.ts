@@ -1,9 +1,9 @@
 /**
- * Decides when the costly checks of the untimed proof are made.
+ * Runs the expensive checks of the untimed proof (prove.ts), each no more often than necessary.
  *
  * step-runner.ts calls the step function many times for each step, once for each value of the timer.
- * Some checks take many more calls, such as repeating the step under other member IDs. They are therefore
- * made only once for each node, or for each distinct result. A failed check throws `ProofFailure`.
+ * Some checks take many more calls, such as repeating the step under other member IDs. We therefore
+ * make them only once for each node, or for each distinct result. A failed check throws `ProofFailure`.
  */
 
 import { withTimeoutDraws, type InputWithoutTimeoutDraws } from "#model/raft/inputs.ts";
@@ -48,7 +48,10 @@ export class StepAuditor {
     this.isModule = protocol.audit !== undefined;
   }
 
-  /** The model omits a non-leader's ticks before its timeout, so those may only advance the timer. */
+  /**
+   * Checks that a non-leader's ticks before its timeout only advance the timer, since the model omits
+   * those ticks.
+   */
   checkOmittedTicks(node: UntimedNode, rules: RaftRules): void {
     if (node.isLeader || this.#checkedNodes.has(node)) return;
     this.protocol.audit?.(node.state, { kind: "tick", fires: false }, rules);

@@ -127,7 +127,7 @@ function listTimerValues(
   isModule: boolean,
 ): readonly number[] {
   const { electionTick } = rules;
-  // The argument in silence.ts relies on a heartbeat at every tick, so no value is left out.
+  // The argument in silence.ts relies on a heartbeat at every tick, so we run every value.
   if (trigger === "heartbeat") return range(electionTick - 1);
 
   const end = isLeader ? electionTick : computeMaxElectionTimeout(rules);
@@ -139,8 +139,9 @@ function listTimerValues(
 }
 
 /**
- * If the timer is 0 both before and after a step, we cannot see whether the step has reset it or left it
- * alone. A run with the same effect at a higher value within the lease answers that, and stands for both.
+ * Tests whether a result is an ambiguous duplicate. If the timer is 0 both before and after a step, we
+ * cannot see whether the step has reset it. A run with the same effect at a higher value within the
+ * lease settles that, and stands for both.
  */
 function onlySeemsToResetTimer(
   { before, input }: TimedCall,

@@ -20,10 +20,16 @@ import { PairCache } from "#checker/core/explore/caches.ts";
 import { mixHash, RowTable } from "#checker/core/explore/row-table.ts";
 import { untimedBudgetKinds, type UntimedMember, type UntimedState } from "./state.ts";
 
-/** How often each member's color is mixed with those of the others ("color refinement"). */
+/**
+ * How often each member's color is mixed with those of the others ("color refinement"). More rounds
+ * tell more members apart.
+ */
 const refinementRounds = 2;
 
-/** Numbering a state allocates nothing, because all arrays are buffers that the next call reuses. */
+/**
+ * Assigns numbers to states. It runs for every edge of the search, so it reuses its arrays and
+ * allocates nothing.
+ */
 export class StateNumbering {
   /** The indexes of the members of the last state that was numbered, sorted by color. */
   readonly order: Int32Array;
@@ -37,7 +43,10 @@ export class StateNumbering {
   readonly #memberRows: RowTable;
   readonly #stateRows: RowTable;
 
-  /** Numbers a link with one more message. It counts downward, since empty links have positive numbers. */
+  /**
+   * Maps a link's number and a message to the number of the link with that message added. These are
+   * negative, so that they cannot clash with the numbers of empty links.
+   */
   readonly #appendMessage = new PairCache(() => (this.#lowestLink -= 1));
   #lowestLink = 0;
 
@@ -122,10 +131,10 @@ export class StateNumbering {
   }
 }
 
-type Condition = "up" | "isolated" | "isTarget" | "isLeaseExpired" | "advance" | "silence";
+type ConditionField = "up" | "isolated" | "isTarget" | "isLeaseExpired" | "advance" | "silence";
 
 /** Packs the fields of a member other than its node into one number. */
-function encodeCondition(member: EveryField<UntimedMember, "node" | Condition>): number {
+function encodeCondition(member: EveryField<UntimedMember, "node" | ConditionField>): number {
   const { up, isolated, isTarget, isLeaseExpired, advance, silence } = member;
   const flags = (up ? 1 : 0) + (isolated ? 2 : 0) + (isTarget ? 4 : 0) + (isLeaseExpired ? 8 : 0);
   return flags + (advance === "pending" ? 16 : 0) + (advance === "late" ? 32 : 0) + 64 * silence;

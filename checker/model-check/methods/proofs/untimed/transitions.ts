@@ -112,21 +112,26 @@ function listLeaderTicks(cluster: UntimedCluster, state: UntimedState, i: number
   );
   if (reports.length > 0) return reports.map((step) => applyStep(cluster, state, i, step));
 
+  // The leader's tick counts for every member that follows it, including itself.
   const members = state.members.map((member) =>
     member.node.lead === node.state.id && member.silence < silenceLimit
       ? copyUntimedMember(member, { silence: member.silence + 1 })
       : member,
   );
-  const later = { members, messages: [], budget: state.budget };
+  const afterTick = { members, messages: [], budget: state.budget };
   const quorumChecks = silence === silenceLimit ? steps.list(node, "quorumCheck") : [];
   const ticks = [...steps.list(node, "heartbeat"), ...quorumChecks];
-  return ticks.map((step) => applyStep(cluster, later, i, step, edgeLabelFlags.time));
+  return ticks.map((step) => applyStep(cluster, afterTick, i, step, edgeLabelFlags.time));
 }
 
 /** Classifies a tick advance that is due. An isolated member ticks while it waits for its peers. */
 export const classifyAdvance = (isolated: boolean, isTimerAtZero: boolean): TickAdvance =>
   isTimerAtZero && !isolated ? "pending" : "late";
 
+/**
+ * Lists the edges on which etcd advances the timer of a restarted member (see `TickAdvance` in
+ * state.ts).
+ */
 function listAdvances(cluster: UntimedCluster, state: UntimedState, i: number): UntimedEdge[] {
   const { node, advance, isolated } = state.members[i]!;
   if (isolated) return [];
@@ -217,7 +222,7 @@ function applyStep(
   }
 
   // Most steps are in the middle of an exchange under a stable leader, and leave nothing to forget.
-  const isRoutine =
+  const hasNothingToForget =
     messages.length > 0 &&
     after.node.lead === before.node.lead &&
     after.node.term === before.node.term &&
@@ -225,12 +230,13 @@ function applyStep(
     hasRunningLeader(after, members);
   const target = { members, messages, budget: state.budget };
   return {
-    target: isRoutine ? target : forgetPast(cluster, target),
+    target: hasNothingToForget ? target : forgetPast(cluster, target),
     edgeLabels: edgeLabels | step.edgeLabels,
     resets: step.resetsTimer ? onlyMember(i) : noMembers,
   };
 }
 
+/** Returns a member after a step, and updates what is known about its timer and its lease. */
 function stepMember(before: UntimedMember, step: UntimedStep, silenceLimit: number): UntimedMember {
   let silence = before.silence;
   let isLeaseExpired = before.isLeaseExpired || !step.isPossibleInLease;

@@ -1,6 +1,10 @@
 /**
- * Decides invariants, liveness and upper bounds in a scenario with the proof without tick counters
- * (prove.ts), whose cost does not depend on the election timeout. It only reports "holds".
+ * Defines the method that decides invariants, liveness and upper bounds in a scenario without counting
+ * ticks. prove.ts runs that proof, and this file derives a finding for each property from its result.
+ *
+ * For example, if every fair execution of the untimed model ends under one leader,
+ * EventuallyStableLeader holds. The method never reports a violation, because the untimed model has
+ * executions that the real one lacks. A property that it cannot prove is left to the next method.
  */
 
 import { LimitReachedError, type Limits } from "#checker/core/explore/limits.ts";
@@ -43,8 +47,9 @@ export const untimedProof: Method = {
     const hasWrite = properties.some(submitsWrite);
     const proof = await proveWithoutTickCounters(setup, { invariants, hasWrite }, limits);
 
-    // The untimed model has more executions, so an invariant that it exercises may still be vacuous. A random
-    // search must exercise it too. The lines of a module that only this search runs do not count as proved.
+    // The untimed model has extra executions, so an invariant that it exercises may still be vacuous.
+    // We require that a search of the real model exercises it too. A module's lines that only that
+    // search runs must not count as proved.
     const exercised = await runWithoutCoverage(() =>
       listExercisedInvariants(setup, proof.invariants, limits),
     );
@@ -59,9 +64,12 @@ export const untimedProof: Method = {
 };
 
 /**
- * Shows that a write also commits if it comes before the cluster has settled, and violates no invariant.
- * From an intact start, the built-in rules replicate an entry alike whenever it comes. Otherwise the proof is
- * repeated with one more write at any time: a leader that lasts keeps its entries, and all commit its log.
+ * Shows that a write also commits if it comes before the cluster has settled, and violates no
+ * invariant.
+ *
+ * From a consistent initial state, the built-in rules replicate an entry in the same way whenever it
+ * comes. Otherwise we repeat the proof with one more write at any time. That suffices because a stable
+ * leader keeps its entries, and all members commit its log.
  */
 async function coversEarlyWrite(setup: ModelSetup, limits: Limits): Promise<boolean> {
   if (isReductionApplicable("settledWrite", setup)) return true;

@@ -102,9 +102,9 @@ function isPreVoteFailing(
     message.type === "MsgPreVote"
       ? refuses(cluster, members[message.to]!, message, leader)
       : isRefusal(message);
-  const isNoRival = ({ node, advance }: UntimedMember): boolean =>
+  const cannotChallengeLeader = ({ node, advance }: UntimedMember): boolean =>
     node === leader || (!node.isLeader && node.term <= leader.term && advance !== "late");
-  return messages.every(isPartOfFailure) && members.every(isNoRival);
+  return messages.every(isPartOfFailure) && members.every(cannotChallengeLeader);
 }
 
 /**

@@ -1,12 +1,13 @@
 /**
- * Cuts off a member that has a lease, the *reader*, and gives the others an election timeout to replace it.
- * This is the last step of an attack (lease-attack.ts). With reader a, it may go like this:
+ * Partitions a member that has a lease, the *reader*, from the others, and gives them an election
+ * timeout to replace it. If they succeed before the lease expires, the reader can serve a stale read.
+ * This is the last step of lease-attack.ts. With reader a, it may go like this:
  *
- *     b and c take turns to tick   a ticks only when the bound on skew forces it to
+ *     b and c take turns to tick   a ticks only when the bound on clock skew forces it to
  *     a's lease expires            a may renew it across the partition, with as few messages as possible
  *     c campaigns, and b votes     a hears of no later term, so it still believes that it leads
  *
- * Each isolation draws its own variation of this script in the constructor.
+ * The constructor chooses a random variation of this script.
  */
 
 import { lowChancePercent, evenChancePercent, highChancePercent } from "#checker/core/random.ts";
@@ -15,7 +16,7 @@ import type { MessageFilter } from "#checker/model-check/methods/sampling/nemesi
 import type { NodeId } from "#model/raft/ids.ts";
 import { releaseMessages, type LeaseReader } from "./lease-reader.ts";
 
-/** Longer executions are slow to shrink. */
+/** Ends the script early, because longer executions are slow to shrink. */
 const maxActions = 250;
 
 /** A rough limit on how late the partition begins, in actions per member of the cluster. */
@@ -31,7 +32,10 @@ export class Isolation {
   readonly #staysOnSide: MessageFilter;
   readonly #maxTicks: number;
 
-  /** The chance that the reader may renew an expired lease. It drops to 0 once a renewal has failed. */
+  /**
+   * The probability, in percent, of letting the reader renew an expired lease. It drops to 0 after a
+   * failed renewal.
+   */
   #renewalPercent: number;
   #ticks = 0;
 
@@ -58,6 +62,10 @@ export class Isolation {
     this.#maxTicks = (rules.electionTick + 2 * skew) * this.#tickOrder.length;
   }
 
+  /**
+   * Runs the script until an invariant is violated, the time is up, or the reader has lost both its
+   * lease and its leadership.
+   */
   run(): void {
     const { nemesis, reader } = this;
     releaseMessages(nemesis, this.#actionsBeforePartition > 0 ? () => true : this.#staysOnSide);
@@ -85,7 +93,10 @@ export class Isolation {
     releaseMessages(nemesis, this.#staysOnSide);
   }
 
-  /** A message of a later term would depose the reader, so it is blocked even before the partition begins. */
+  /**
+   * Delays the messages that cross the partition. One of a later term would make the reader step down,
+   * so it is delayed even before the partition begins.
+   */
   #blockCrossingMessages(isPartitioned: boolean): void {
     this.nemesis.network.delayPending(
       (message) =>

@@ -1,16 +1,15 @@
 /**
- * Tries to replace a leader while one member, the *reader*, still answers reads from its lease.
+ * Tries to replace a leader while one member, the *reader*, still serves reads from its lease.
  *
- * A typical lease is safe because the followers promise not to vote while it lasts. This attack breaks a
- * design in which a restart erases that promise:
- *
- * 1. Leader a gets a lease from the answer of follower b.
+ * A typical lease is safe because the followers promise not to vote while it lasts. For example, this
+ * attack breaks a variant in which a restart erases that promise:
+ * 1. Leader a gets a lease from the reply of follower b.
  * 2. b restarts, and forgets its promise.
- * 3. a is cut off. c wins an election with b's vote, and commits an entry before a's lease expires.
+ * 3. a is partitioned. c wins an election with b's vote, and commits an entry before a's lease expires.
  *
- * Random faults are too slow for this, because the lease expires first. So the attack watches the lease,
- * and renews it when needed (lease-reader.ts). It never tries the stale read itself: lease-search.ts
- * observes every action, and reads as soon as the answer would be stale.
+ * Random faults are too slow for this, because the lease expires first. So the attack watches the
+ * lease, and renews it when needed (lease-reader.ts). It never tries the stale read itself:
+ * lease-search.ts observes every action, and reads as soon as the result would be stale.
  */
 
 import { evenChancePercent, highChancePercent } from "#checker/core/random.ts";
@@ -20,11 +19,14 @@ import type { NodeId } from "#model/raft/ids.ts";
 import { Isolation } from "./isolation.ts";
 import type { LeaseReader } from "./lease-reader.ts";
 
-/** The events that may break a promise. "input" is one of a module's own inputs. */
+/** The events that may break a follower's promise. "input" is one of a module's custom inputs. */
 const disturbances = ["restart", "input", "propose", "read", "transfer", "change"] as const;
 type Disturbance = (typeof disturbances)[number];
 
-/** A request is repeated because some bugs need a second one, which takes back or overtakes the first. */
+/**
+ * An event is repeated up to this often, because some bugs need a second request that cancels or
+ * overtakes the first.
+ */
 const maxRepetitions = 3;
 
 /** Extends the execution of `nemesis` by one attack. */

@@ -1,9 +1,10 @@
 /**
- * Finds out who has a lease, without knowing how the design stores one.
+ * Finds out which member has a read lease, without knowing how the variant stores one.
  *
- * A member *has a lease* if it would answer a read at once, without asking a quorum. So the detector gives it a
- * read, looks at the result, and discards that step. A leader is also asked through a follower, because a
- * design may treat forwarded reads differently. The member that the client asks is called the *contact*.
+ * A member *has a lease* if it would serve a read at once, without asking a quorum. So we give it a
+ * trial read, look at the result, and discard that step. We also ask a leader through each follower,
+ * because a variant may treat forwarded reads differently. The member that the client asks is called
+ * the *contact*.
  */
 
 import { minBy } from "es-toolkit";
@@ -16,16 +17,21 @@ import { withTimeoutDraws, type ConcreteTimeoutStepFunction } from "#model/raft/
 import type { NodeState } from "#model/raft/node.ts";
 import type { RaftRules } from "#model/raft/rules.ts";
 
-/** How a client gets an answer at once. */
+/** Describes a read that would be served at once. */
 export interface Lease {
   /** The member to ask: the one with the lease, or a follower that forwards the read to it. */
   readonly contact: NodeId;
-  /** The index of the answer. The read is stale if a later entry has been committed. */
+  /**
+   * The read index that the client would get. The read is stale if a later entry has been committed.
+   */
   readonly index: number;
 }
 
 export class LeaseDetector {
-  /** The result of each trial read, by the node that answers and then by the contact. Most actions change neither. */
+  /**
+   * The results of the trial reads, keyed by the holder's state and then the contact's. Most actions
+   * change neither.
+   */
   readonly #cache = memoizeByObject<NodeState, WeakMap<NodeState, Lease | null>>(
     () => new WeakMap(),
   );
@@ -48,8 +54,8 @@ export class LeaseDetector {
   }
 
   /**
-   * Returns the member that is closest to serving a stale read: the one whose lease gives the oldest answer
-   * or, if nobody has a lease, the leader of the earliest term.
+   * Returns the member that is closest to serving a stale read: the one whose lease gives the lowest
+   * read index or, if nobody has a lease, the leader of the earliest term.
    */
   findReader(nemesis: ModelNemesis): NodeState | undefined {
     const { nodes } = nemesis.execution;
@@ -73,7 +79,8 @@ export class LeaseDetector {
 
     const receivers = contact === holder ? [] : [holder, result.node];
     for (const receiver of receivers) {
-      // A heartbeat asks for a confirmation, so it is not the answer.
+      // Skip heartbeats. A leader that sends one is asking a quorum to confirm the read, and not using
+      // a lease.
       const message = result.sent.find(
         ({ to, type }) => to === receiver.id && type !== "MsgHeartbeat",
       );
@@ -81,9 +88,10 @@ export class LeaseDetector {
       result = this.step(receiver, withTimeoutDraws({ kind: "deliver", message }, draws), rules);
     }
 
-    // Of several answers, the one with the lowest index is judged (see model/cluster/requests/reads.ts).
-    const answers = result.readStates?.filter((each) => each.context === context) ?? [];
-    const answer = minBy(answers, ({ index }) => index);
+    // If the read is served more than once, the lowest index counts, as in
+    // model/cluster/requests/reads.ts.
+    const readStates = result.readStates?.filter((each) => each.context === context) ?? [];
+    const answer = minBy(readStates, ({ index }) => index);
     return answer === undefined ? null : { contact: contact.id, index: answer.index };
   }
 }

@@ -1,8 +1,11 @@
 /**
- * Keeps alive the lease of the *reader*: the member from which an attack wants a stale read (lease-attack.ts).
+ * Keeps renewing the lease of the *reader*: the member that lease-attack.ts wants to serve a stale
+ * read.
  *
- * A renewal delivers as few messages as it can. Suppose that leader a needs the answer of one follower. It
- * then exchanges heartbeats with b only, so c hears nothing, and is free to campaign.
+ * An ordinary round of heartbeats would also reset every follower's election timer, so nobody could
+ * replace the reader. A renewal therefore delivers as few messages as it can. Suppose that leader a
+ * needs the reply of one follower. It then exchanges heartbeats with b only, so c hears nothing, and is
+ * free to campaign.
  */
 
 import { lowChancePercent, highChancePercent } from "#checker/core/random.ts";
@@ -21,9 +24,9 @@ const maxReleasedPerMember = 4;
 
 export class LeaseReader {
   readonly id: NodeId;
-  /** The reader's term when the attack began. A message of a later term would depose it. */
+  /** The reader's term when the attack began. A message of a later term would make it step down. */
   readonly term: NodeState["term"];
-  /** The other members, in the order in which each renewal turns to them. */
+  /** The other members, in the order in which each renewal contacts them. */
   readonly peers: readonly NodeId[];
 
   constructor(
@@ -51,7 +54,7 @@ export class LeaseReader {
       // Some designs ask for a lease with each heartbeat, and others only when a client reads.
       this.nemesis.act(random.chance(highChancePercent) ? "tick" : "read", this.id);
     }
-    if (random.chance(lowChancePercent)) this.#deliverAnswersLate();
+    if (random.chance(lowChancePercent)) this.#deliverRepliesLate();
     this.deliverRenewals();
   }
 
@@ -64,10 +67,11 @@ export class LeaseReader {
   }
 
   /**
-   * Delivers the reader's requests at once, and their answers as late as the network allows. If a design
-   * counts its lease from the arrival of the answers, the lease then outlasts the peers' promises.
+   * Delivers the reader's requests at once, and the replies as late as the network allows. If a variant
+   * counts its lease from the arrival of the replies, the lease then lasts longer than the peers'
+   * promises.
    */
-  #deliverAnswersLate(): void {
+  #deliverRepliesLate(): void {
     const { nemesis, id } = this;
     nemesis.flush(({ from }) => from === id);
 
@@ -87,10 +91,11 @@ export class LeaseReader {
 }
 
 /**
- * Chooses which of the undelivered messages may arrive next: the latest ones that pass a test. Older ones
- * that pass are lost, as are those beyond the bound on delay. All others are delayed.
+ * Chooses which undelivered messages may arrive next: the latest ones for which `passes` is true. Older
+ * ones that pass are dropped, as are those that have exceeded the maximum delay. All others stay
+ * delayed.
  *
- * The execution must be timed.
+ * The execution must have clocks (`isTimed`).
  */
 export function releaseMessages({ network, execution }: ModelNemesis, passes: MessageFilter): void {
   const clocks = execution.clocks!;

@@ -1,13 +1,14 @@
 /**
- * Looks for stale reads in a design that relies on clocks, and assumes nothing about how its lease works.
+ * Looks for stale reads in a variant that relies on clocks, without assuming how its lease works.
  *
- * A stale read needs a member that still answers from its lease after the others have elected a leader and
- * committed an entry. That member is the *reader*. After every action, the search asks what it would answer
- * (lease-detector.ts), and gives it a real read if that misses a commit.
+ * A stale read needs a member that still serves reads from its lease after the others have elected a
+ * leader and committed an entry. We call that member the *reader*. After every action, the search asks
+ * what it would return (lease-detector.ts), and gives it a real read if the result misses a commit.
  *
- * One attack (lease-attack.ts) seldom gets that far. So the search saves a state whenever its *situation*
- * changes, as from "the reader has a lease" to "it has a lease, and a rival is in a later term". Most
- * executions resume such a state, and each situation gets about the same number of actions.
+ * One attack (lease-attack.ts) seldom gets that far, so the search builds on partial progress. It
+ * classifies each state by a coverage key, such as "the reader has a lease" or "it has a lease, and a
+ * competing candidate is in a later term". Whenever the key changes, the state is saved. Most
+ * executions resume a saved state, and each key gets about the same number of actions.
  */
 
 import { minBy } from "es-toolkit";
@@ -28,18 +29,24 @@ import { attackLease } from "./lease-attack.ts";
 import { LeaseDetector, type Lease } from "./lease-detector.ts";
 import { LeaseReader } from "./lease-reader.ts";
 
-/** The most actions before a saved state. Longer executions are slow to shrink. */
+/**
+ * We save no state that takes more actions than this to reach, because long executions are slow to
+ * shrink.
+ */
 const maxActions = 250;
-const statesPerSituation = 8;
+const statesPerKey = 8;
 /** A new state replaces a saved one unless it takes this many more actions to reach. */
 const maxExtraActions = 20;
-/** The saved states soon descend from a few initial ones, so the search begins afresh this often. */
+/**
+ * After a while, all saved states descend from a few initial ones. So we discard them after this many
+ * executions.
+ */
 const executionsPerRound = 500;
-/** A situation in which nobody has a lease gets this many times fewer actions. */
+/** A coverage key in which nobody has a lease gets this many times fewer actions. */
 const weightWithoutLease = 4;
 
-/** Some states of one situation. Each of them has a reader. */
-interface SavedSituation {
+/** The saved states of one coverage key, `name`. Each of them has a reader. */
+interface StateGroup {
   readonly name: string;
   readonly states: ModelNemesis[];
   /** The weighted number of actions that were taken from them. */
@@ -48,9 +55,9 @@ interface SavedSituation {
 
 export class LeaseSearch {
   readonly #detector: LeaseDetector;
-  readonly #saved = new Map<string, SavedSituation>();
-  /** The situation after the previous action, or null if that state was not worth saving. */
-  #lastSituation: string | null = null;
+  readonly #saved = new Map<string, StateGroup>();
+  /** The coverage key after the previous action, or null if that state was not worth saving. */
+  #lastKey: string | null = null;
   #executions = 0;
 
   constructor(private readonly source: ExecutionSource) {
@@ -65,7 +72,10 @@ export class LeaseSearch {
     return beginsAnew ? this.#beginAnew() : this.#resume();
   }
 
-  /** A few of the usual moves supply the elections and memberships from which attacks begin. */
+  /**
+   * Starts a new execution with a few random operations, to produce leaders and memberships that
+   * attacks can begin from.
+   */
   #beginAnew(): ModelNemesis {
     const nemesis = new ModelNemesis(
       this.source.runners.pick(),
@@ -77,7 +87,7 @@ export class LeaseSearch {
     return nemesis;
   }
 
-  /** Continues a state of the less explored of two situations, usually with an attack. */
+  /** Picks two coverage keys, and resumes a state of the less explored one, usually with an attack. */
   #resume(): ModelNemesis {
     const { random } = this.source;
     const all = [...this.#saved.values()];
@@ -87,7 +97,7 @@ export class LeaseSearch {
     const reader = this.#detector.findReader(nemesis)!;
     const weight = this.#detector.findLease(nemesis, reader.id) === null ? weightWithoutLease : 1;
 
-    this.#lastSituation = situation.name;
+    this.#lastKey = situation.name;
     if (random.chance(lowChancePercent)) takeMove(nemesis);
     else attackLease(nemesis, new LeaseReader(nemesis, this.#detector, reader));
 
@@ -95,24 +105,27 @@ export class LeaseSearch {
     return nemesis;
   }
 
-  /** After an action, reads if the answer would be stale, and otherwise saves a state that is new. */
+  /**
+   * Runs after each action. It reads if the result would be stale, and otherwise saves the state if its
+   * key has changed.
+   */
   readonly #readOrSave: Observer = (nemesis) => {
     this.source.observe(nemesis);
     const { clients, violated } = nemesis.execution;
     const reader = this.#detector.findReader(nemesis);
-    const previous = this.#lastSituation;
-    this.#lastSituation = null;
+    const previous = this.#lastKey;
+    this.#lastKey = null;
     if (violated !== null || reader === undefined) return;
 
     const lease = this.#detector.findLease(nemesis, reader.id);
     if (lease !== null && clients !== undefined && lease.index < clients.committed) {
-      // The actions of this read must not start another one.
+      // Use the plain observer, or each action of this read would trigger another read.
       nemesis.withObserver(this.source.observe, () => read(nemesis, lease.contact, reader.id));
       return;
     }
 
-    const situation = describeSituation(nemesis, reader, lease);
-    this.#lastSituation = situation;
+    const situation = computeCoverageKey(nemesis, reader, lease);
+    this.#lastKey = situation;
     if (situation !== previous) this.#save(nemesis, situation);
   };
 
@@ -123,14 +136,17 @@ export class LeaseSearch {
     this.#saved.set(name, situation);
 
     const { states } = situation;
-    const slot = Math.min(states.length, this.source.random.drawInteger(statesPerSituation));
+    const slot = Math.min(states.length, this.source.random.drawInteger(statesPerKey));
     const replaced = states[slot];
     if (replaced === undefined || length < replaced.execution.length + maxExtraActions)
       states[slot] = nemesis.fork();
   }
 }
 
-/** Reads twice. A read that is pending may have begun before the commit, so it has to end first. */
+/**
+ * Reads twice. An earlier read may still be pending, and need not see the commit. Only the next read is
+ * then stale.
+ */
 function read(nemesis: ModelNemesis, contact: NodeId, reader: NodeId): void {
   nemesis.network.delayPending();
   for (let left = 2; left > 0 && !nemesis.execution.violated; left -= 1) {
@@ -139,22 +155,25 @@ function read(nemesis: ModelNemesis, contact: NodeId, reader: NodeId): void {
   }
 }
 
-/** Says how close the others are to replacing the reader. With more situations, each gets too few tries. */
-function describeSituation(nemesis: ModelNemesis, reader: NodeState, lease: Lease | null): string {
+/**
+ * Summarizes how close the others are to replacing the reader. The key is coarse on purpose: with more
+ * keys, each would get too few attempts.
+ */
+function computeCoverageKey(nemesis: ModelNemesis, reader: NodeState, lease: Lease | null): string {
   const { rules, execution } = nemesis;
   const hasLease = lease !== null;
   const others = execution.nodes.filter(({ id }) => id !== reader.id && id !== lease?.contact);
-  const rivals = others.filter((node) => listSupporters(nemesis, node, others));
-  if (rivals.length === 0) return `${hasLease}, no rival`;
+  const candidates = others.filter((node) => listSupporters(nemesis, node, others));
+  if (candidates.length === 0) return `${hasLease}, no rival`;
 
   const ahead = others.filter(({ term }) => term > reader.term);
   const isReplaced = ahead.some(({ role }) => role === "leader");
   const progress = isReplaced ? "replaced" : `${Math.min(2, ahead.length)} ahead`;
   const isLargeCluster = others.length > 2;
-  const hasDefector = rivals.some(({ lead }) => lead !== reader.lead);
+  const hasCandidateWithOtherLeader = candidates.some(({ lead }) => lead !== reader.lead);
   const membership = membershipOf(reader, rules);
-  const disagreesOnVoters = rivals.some(
+  const disagreesOnVoters = candidates.some(
     (node) => !isJsonEqual(membershipOf(node, rules), membership),
   );
-  return [hasLease, progress, isLargeCluster, hasDefector, disagreesOnVoters].join();
+  return [hasLease, progress, isLargeCluster, hasCandidateWithOtherLeader, disagreesOnVoters].join();
 }

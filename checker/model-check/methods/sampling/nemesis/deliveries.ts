@@ -1,9 +1,10 @@
 /**
  * Delivers messages as an unreliable network does: out of order, twice, or much later.
  *
- * Many bugs need a fault at one exact point. A candidate that counts a vote twice, for example, shows it
- * only if the duplicate arrives before the next vote. So the faults of the profile are tied to single
- * deliveries, instead of occurring at random times.
+ * Many bugs need a fault at one exact point. For example, a candidate that counts a vote twice shows it
+ * only if the duplicate arrives before the next vote. So we attach faults to single deliveries, instead
+ * of injecting them at random times. Their probabilities come from the execution's fault mix,
+ * `nemesis.profile` (profile.ts).
  */
 
 import { lowChancePercent, evenChancePercent, highChancePercent } from "#checker/core/random.ts";
@@ -13,30 +14,39 @@ import { maxDeliveries, type ModelNemesis } from "./nemesis.ts";
 import { isRare, isVote, isWithin, type MessageFilter } from "./network.ts";
 import { interrupt } from "./requests.ts";
 
-/** The types whose delay ends an election or its replication halfway, repeated to weight them. */
+/**
+ * Delaying all messages of one of these types stops an election or replication halfway. Repeats make a
+ * type more likely.
+ */
 const blockableTypes: readonly MessageType[] = [
   ...(["MsgVote", "MsgVoteResp", "MsgHeartbeat", "MsgHeartbeatResp", "MsgHeartbeatResp"] as const),
   ...(["MsgApp", "MsgApp", "MsgAppResp", "MsgAppResp", "MsgAppResp"] as const),
 ];
 
-/** The answers that other moves seldom leave in flight. Those to appends and heartbeats are often delayed. */
-const promptAnswerTypes: readonly MessageType[] = [
+/**
+ * The replies that other operations seldom delay, so `moveOnBeforeReply` does. Those to appends and
+ * heartbeats are often delayed anyway.
+ */
+const promptReplyTypes: readonly MessageType[] = [
   "MsgPreVoteResp",
   "MsgVoteResp",
   "MsgReadIndexResp",
 ];
 
-/** A move that ends early has fewer deliveries than this. */
-const shortMove = 8;
+/** An operation that is cut short delivers fewer messages than this. */
+const maxTruncatedDeliveries = 8;
 
-/** Lets the members of a group exchange the pending messages, with faults. All others are delayed. */
+/**
+ * Delivers the pending messages between the members of `group`, with random faults, and delays all
+ * others.
+ */
 export function exchangeWithFaults(nemesis: ModelNemesis, group: readonly NodeId[]): void {
   const { random, profile, network } = nemesis;
   let deliveriesLeft = maxDeliveries;
   let blockedType: MessageType | null = null;
   if (random.chance(profile.incompleteMove)) {
     if (random.chance(evenChancePercent)) blockedType = random.pick(blockableTypes);
-    else deliveriesLeft = random.drawInteger(shortMove);
+    else deliveriesLeft = random.drawInteger(maxTruncatedDeliveries);
   }
 
   while (deliveriesLeft > 0 && network.pending.length > 0) {
@@ -54,7 +64,7 @@ export function exchangeWithFaults(nemesis: ModelNemesis, group: readonly NodeId
   network.delayPending();
 }
 
-/** Delivers a message. Just before and after that, its receiver may meet each fault of the profile. */
+/** Delivers a message, and may inject faults into its receiver just before and after that. */
 export function deliverWithFaults(nemesis: ModelNemesis, message: Message): void {
   const { random, profile } = nemesis;
   const receiver = message.to;
@@ -76,18 +86,20 @@ export function deliverWithFaults(nemesis: ModelNemesis, message: Message): void
 }
 
 /**
- * May let the member that awaits an answer give up just before that arrives. For example, a candidate times out
- * while its last vote is in flight, and gets it in its next round, or even after it has won that one.
+ * Sometimes lets a member time out or restart just before a reply reaches it. For example, a candidate
+ * times out while its last vote is in flight. It then gets that stale vote in its next campaign, or
+ * even after winning that one.
  */
 export function moveOnBeforeReply(nemesis: ModelNemesis, { type, to }: Message): void {
   const { random, profile, rules } = nemesis;
-  // Any of a module's own types may be an answer.
-  const isAwaited = promptAnswerTypes.includes(type) || !isMessageType(type);
+  // We do not know what a module's custom message types mean, so any of them may be a reply.
+  const isAwaited = promptReplyTypes.includes(type) || !isMessageType(type);
   if (!isAwaited || !random.chance(profile.lateAnswer)) return;
 
   if (random.chance(lowChancePercent)) nemesis.act("restart", to);
   if (random.chance(highChancePercent)) nemesis.act("timeout", to);
-  // An election has two requests and two answers for each member.
+  // Let part of the new election run. It has up to four messages per member: pre-vote, vote and their
+  // replies.
   if (random.chance(evenChancePercent))
     nemesis.flush(isVote, random.drawInteger(4 * rules.members.length));
 }
@@ -114,7 +126,10 @@ function deliverDuplicates(nemesis: ModelNemesis, member: NodeId): void {
     if (nemesis.random.chance(evenChancePercent)) nemesis.deliver(message);
 }
 
-/** Delivers one delayed message, or all that have something in common. */
+/**
+ * Delivers one delayed message to a member, or all with one sender, of one type, or up to its current
+ * term.
+ */
 function deliverDelayed(nemesis: ModelNemesis, member: NodeId): void {
   const { random, network } = nemesis;
   const delayed = network.delayed.filter(({ to }) => to === member);

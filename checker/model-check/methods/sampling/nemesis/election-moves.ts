@@ -1,9 +1,10 @@
 /**
- * The moves that change the leader.
+ * Defines the random operations that change the leader.
  *
- * Figure 8 of the Raft paper is typical of its bugs: it takes four elections, each of which is won by a
- * bare majority and followed by a partial replication. Random timeouts and partitions almost never do
- * that. So these moves choose the winner and its voters first, and then take whatever actions get there.
+ * Figure 8 of the Raft paper shows a typical bug. It takes four elections, each of which is won by a
+ * bare majority and followed by partial replication. Random timeouts and partitions almost never do
+ * that. So these operations choose the winner and its voters first, and then take whatever actions lead
+ * there.
  */
 
 import { difference } from "es-toolkit";
@@ -22,7 +23,10 @@ import { maxDeliveries, type ModelNemesis } from "./nemesis.ts";
 import { isVote, isWithin, type MessageFilter } from "./network.ts";
 import { interrupt, request } from "./requests.ts";
 
-/** A member that is behind in term loses its first campaign, but learns the term from it. */
+/**
+ * We allow several campaigns, because a member with an old term loses its first one, and only then
+ * learns the current term.
+ */
 const maxCampaigns = 3;
 
 /** The move "elect": some member becomes leader, and its first messages reach some of the others. */
@@ -33,12 +37,14 @@ export function electSomeone(nemesis: ModelNemesis): void {
   const voters = pickVoters(nemesis, candidate);
   if (!elect(nemesis, id, random.chance(lowChancePercent) ? rules.members : voters)) return;
 
-  if (runner.start.handsOver && random.chance(evenChancePercent)) return handOver(nemesis, id);
+  if (runner.start.handsOver && random.chance(evenChancePercent)) return transferLeadership(nemesis, id);
 
-  // The new leader has not committed anything yet.
+  // The new leader has not committed an entry in its term yet, so old messages and requests are risky
+  // now.
   if (random.chance(lowChancePercent)) deliverLate(nemesis, id);
   if (random.chance(lowChancePercent)) interrupt(nemesis, id);
-  // If a change counts as soon as it is appended, one at this point causes Raft's bug of 2015.
+  // If a membership change takes effect as soon as it is appended, one at this point triggers the bug
+  // in Raft's single-server changes that was found in 2015.
   const countsChangesAtOnce = candidate.membership !== undefined;
   if (countsChangesAtOnce && random.chance(evenChancePercent)) request(nemesis, "change", id);
 
@@ -58,23 +64,27 @@ function pickCandidate(nemesis: ModelNemesis): NodeState {
   return random.pick(eligible.length > 0 ? eligible : nodes);
 }
 
-/** Picks a bare quorum. Some have voters that should refuse, in case the variant lets them agree. */
+/**
+ * Picks a minimal quorum. Sometimes it includes voters that should refuse, in case a bug makes them
+ * grant the vote.
+ */
 function pickVoters(nemesis: ModelNemesis, candidate: NodeState): NodeId[] {
   const supporters = nemesis.random.chance(highChancePercent)
     ? listSupporters(nemesis, candidate)
     : null;
   const allowed = supporters ?? nemesis.rules.members;
   const voters = pickQuorum(nemesis, candidate.id, allowed);
-  // A second try may leave the old leader out, so that it does not learn of its successor.
+  // If the old leader was picked, try once more. Leaving it out produces a stale leader.
   const hasLeader = voters.some((id) => nemesis.node(id).role === "leader");
   return hasLeader ? pickQuorum(nemesis, candidate.id, allowed) : voters;
 }
 
 /**
- * Lets a new leader hand over to the only member that has its first entry. A transfer is the one way
- * around etcd's lease, which otherwise hides what a leader does with a request for its vote.
+ * Lets a new leader transfer its leadership to the only member that has its first entry. With
+ * CheckQuorum, an etcd leader ignores all vote requests except those of a transfer, so only a transfer
+ * tests how it handles one.
  */
-function handOver(nemesis: ModelNemesis, leader: NodeId): void {
+function transferLeadership(nemesis: ModelNemesis, leader: NodeId): void {
   const to = nemesis.random.pick(difference(nemesis.rules.members, [leader]));
   const passes: MessageFilter = (message) =>
     isWithin([leader, to], message) && (message.from === leader || message.type !== "MsgApp");
@@ -85,8 +95,9 @@ function handOver(nemesis: ModelNemesis, leader: NodeId): void {
 }
 
 /**
- * Delays a transfer until the leader gives it up, and commits a write without the target. The client then asks again,
- * and the target gets the first request. So it campaigns with the leader's consent, although it lacks an entry.
+ * Delays a transfer until the leader gives it up, and commits a write without the target. The client
+ * then asks for the transfer again, and the target receives the delayed first request. So it campaigns
+ * with the leader's consent, although it lacks an entry.
  */
 function retryTransfer(nemesis: ModelNemesis, leader: NodeId, to: NodeId): void {
   const { network, rules } = nemesis;
@@ -153,7 +164,8 @@ export function elect(
 ): boolean {
   const { network } = nemesis;
   for (let campaign = 1; campaign <= maxCampaigns; campaign += 1) {
-    // A candidate that leads already has to step down first. Otherwise its timeout ends its lease.
+    // A candidate that is already the leader must step down first. For any other, the timeout below
+    // ends its lease.
     for (const id of preVoters)
       if (id !== candidate || isLeader(nemesis, id)) expireLease(nemesis, id);
     network.delayPending();
@@ -191,8 +203,9 @@ function exchangeVotes(
 }
 
 /**
- * Lets time pass at a member until it would answer a vote request. A leader may need two election
- * timeouts, because only its second quorum check finds that nobody has answered.
+ * Ticks a member until it stops ignoring vote requests, which it does with CheckQuorum while it
+ * believes in a leader. A leader may need two election timeouts, because only its second quorum check
+ * finds that nobody has replied.
  */
 function expireLease(nemesis: ModelNemesis, member: NodeId): void {
   const { electionTick, checkQuorum } = nemesis.rules;

@@ -1,8 +1,9 @@
 /**
- * Chooses the members that take part in a move.
+ * Chooses the members that take part in a random operation, such as those that receive a write.
  *
- * Raft's safety rests on the overlap of quorums, so the groups that matter are those at the edge: of five
- * members, exactly three, or exactly two. A uniformly random subset would often be neither.
+ * Raft's safety rests on the overlap of quorums, so bugs show in groups that are just large enough or
+ * just too small: of five members, exactly three or exactly two. A uniformly random subset would often
+ * be neither.
  */
 
 import { difference } from "es-toolkit";
@@ -16,14 +17,18 @@ import { hasQuorumTo, quorumSizeOf } from "#model/raft/quorum.ts";
 import type { QuorumPurpose } from "#model/raft/rules.ts";
 import type { ModelNemesis } from "./nemesis.ts";
 
-/** Picks the members that a move from `member` reaches. */
+/**
+ * Picks the group that the messages of `member` will reach: everyone, a minimal quorum, or a random
+ * subset.
+ */
 export function pickGroup(nemesis: ModelNemesis, member: NodeId): readonly NodeId[] {
   const { random, rules, profile } = nemesis;
   const { members } = rules;
   if (random.chance(profile.connected)) return members;
   if (random.chance(evenChancePercent)) return pickQuorum(nemesis, member, members, "commit");
   if (random.chance(evenChancePercent)) {
-    // This is a quorum only for a variant that counts the members which have no vote.
+    // One voter too few, plus all non-voters. This is a quorum only for a variant that wrongly counts
+    // non-voters.
     const tooFewVoters = pickQuorum(nemesis, member, members).slice(0, -1);
     return [...tooFewVoters, ...difference(members, votersOf(nemesis.node(member), rules))];
   }
@@ -31,7 +36,10 @@ export function pickGroup(nemesis: ModelNemesis, member: NodeId): readonly NodeI
   return members.filter((id) => id === member || random.chance(evenChancePercent));
 }
 
-/** Returns `member`, and then just enough of the `allowed` voters for a quorum, or all if they are too few. */
+/**
+ * Returns `member` and just enough of the `allowed` voters for a quorum, or all of them if they are too
+ * few.
+ */
 export function pickQuorum(
   nemesis: ModelNemesis,
   member: NodeId,
@@ -43,7 +51,7 @@ export function pickQuorum(
   const membership = membershipOf(node, rules);
   const others = votersOf(node, rules).filter((id) => id !== member && allowed.includes(id));
   const group = [member];
-  // A member that may not lead still takes up a place, as if its own vote counted.
+  // If `member` is not a voter, count it anyway, as a variant with that bug would.
   const isEnough = (): boolean =>
     isPromotable(node, rules)
       ? hasQuorumTo(purpose, runner, membership, (id) => group.includes(id))
@@ -69,7 +77,7 @@ export function pickMember(nemesis: ModelNemesis, leaderPercent: number): NodeId
 /**
  * Lists the *supporters* of a member: the `available` voters whose logs allow them to vote for it.
  *
- * @returns Null if they could not elect it.
+ * @returns Null if they are too few to elect it, or if it may not campaign.
  */
 export function listSupporters(
   { execution, runner, rules }: ModelNemesis,

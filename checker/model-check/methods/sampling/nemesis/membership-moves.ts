@@ -1,10 +1,10 @@
 /**
- * The moves that make members disagree about who the voters are.
+ * Defines the random operations that make members disagree about who the voters are.
  *
- * One change at a time is safe, because a majority of the old voters overlaps every majority of the new
- * ones. But a member that is two changes behind may count {1, 2} as a majority of {1, 2, 3}, while the
- * leader counts {3, 4, 5} as one of {1, 2, 3, 4, 5}. Each move here steers toward such a state, from which
- * only the variant's safeguards prevent two leaders.
+ * One membership change at a time is safe, because a majority of the old voters overlaps every majority
+ * of the new ones. But a member that is two changes behind may count {1, 2} as a majority of {1, 2, 3},
+ * while the leader counts {3, 4, 5} as one of {1, 2, 3, 4, 5}. Each operation here steers toward such a
+ * state, in which only the variant's safeguards prevent two leaders.
  */
 
 import { difference, partition } from "es-toolkit";
@@ -23,72 +23,77 @@ import type { ModelNemesis } from "./nemesis.ts";
 import { isWithin, type MessageFilter } from "./network.ts";
 
 /**
- * The move "leaveBehind": a leader makes up to three changes that one voter, the *laggard*, misses. The
- * laggard may then try to take over, with its outdated membership.
+ * The operation "leaveBehind": a leader makes up to three membership changes that one follower misses.
+ * That follower may then try to become leader with its outdated membership.
  */
 export function leaveBehind(nemesis: ModelNemesis, leader: NodeId): void {
   const node = nemesis.node(leader);
   const followers = votersOf(node, nemesis.rules).filter((id) => id !== leader);
   if (node.role !== "leader" || followers.length === 0) return;
 
-  const laggard = nemesis.random.pick(followers);
-  // The profile has this move only if members apply entries late, or lose power.
-  if (nemesis.runner.start.setup.scenario.appliesLate) leaveUninformed(nemesis, leader, laggard);
-  else leaveWithTornWrites(nemesis, leader, laggard);
+  const follower = nemesis.random.pick(followers);
+  // profile.ts enables this operation only if members can apply entries late or lose power, so one of
+  // these applies.
+  if (nemesis.runner.start.setup.scenario.appliesLate) leaveUninformed(nemesis, leader, follower);
+  else leaveWithTornWrites(nemesis, leader, follower);
 }
 
 /**
- * The laggard does not get the changes, does not see them committed, or does not apply them. A bug like
- * raft-rs#221 needs the last of these, two changes and a transfer.
+ * Keeps a follower from receiving the changes, from seeing them committed, or from applying them. A bug
+ * like raft-rs#221 needs the last of these, two changes, and a leadership transfer.
  */
-function leaveUninformed(nemesis: ModelNemesis, leader: NodeId, laggard: NodeId): void {
+function leaveUninformed(nemesis: ModelNemesis, leader: NodeId, follower: NodeId): void {
   const { random, rules, draw } = nemesis;
-  const misses = random.pick(["entries", "commit", "application", "application"] as const);
+  const missedStage = random.pick(["entries", "commit", "application", "application"] as const);
   const endBefore = lastIndex(nemesis.node(leader).log);
   const passes = {
-    entries: ({ to }) => to !== laggard,
-    commit: ({ to, commit }) => to !== laggard || commit <= endBefore,
+    entries: ({ to }) => to !== follower,
+    commit: ({ to, commit }) => to !== follower || commit <= endBefore,
     application: () => true,
-  } satisfies Record<typeof misses, MessageFilter>;
-  if (misses === "application") nemesis.apply({ kind: "pauseApply", member: laggard, draw: 0 });
-  changeOtherVoters(nemesis, leader, laggard, passes[misses]);
+  } satisfies Record<typeof missedStage, MessageFilter>;
+  if (missedStage === "application") nemesis.apply({ kind: "pauseApply", member: follower, draw: 0 });
+  changeOtherVoters(nemesis, leader, follower, passes[missedStage]);
 
   const transfers = random.chance(evenChancePercent);
-  if (transfers) nemesis.apply({ kind: "transfer", member: leader, draw, to: laggard });
+  if (transfers) nemesis.apply({ kind: "transfer", member: leader, draw, to: follower });
   else if (random.chance(evenChancePercent))
-    elect(nemesis, laggard, pickQuorum(nemesis, laggard, rules.members));
-  exchangeWithFaults(nemesis, [leader, ...pickGroup(nemesis, laggard)]);
+    elect(nemesis, follower, pickQuorum(nemesis, follower, rules.members));
+  exchangeWithFaults(nemesis, [leader, ...pickGroup(nemesis, follower)]);
 }
 
 /**
- * The laggard loses power in each step in which it catches up, and then campaigns from what its disk has
- * kept. The leader tries to commit a write with the members that were not asked for their votes.
+ * Cuts the follower's power during each append with which it catches up, and then lets it campaign with
+ * whatever its disk has kept. Meanwhile, the old leader tries to commit a write with the members that
+ * took no part in that election.
  */
-function leaveWithTornWrites(nemesis: ModelNemesis, leader: NodeId, laggard: NodeId): void {
+function leaveWithTornWrites(nemesis: ModelNemesis, leader: NodeId, follower: NodeId): void {
   const { members } = nemesis.rules;
-  // A leader sends each entry by itself only to a member that has caught up.
+  // Let everyone catch up first. Only then does the leader send each later entry in its own append.
   nemesis.act("timeout", leader);
   nemesis.flush(() => true);
-  changeOtherVoters(nemesis, leader, laggard, ({ to }) => to !== laggard);
+  changeOtherVoters(nemesis, leader, follower, ({ to }) => to !== follower);
 
-  const missed = nemesis.network.takeDelayed(({ from, to }) => from === leader && to === laggard);
+  const missed = nemesis.network.takeDelayed(({ from, to }) => from === leader && to === follower);
   for (const message of missed) {
-    nemesis.act("stallDisk", laggard);
+    nemesis.act("stallDisk", follower);
     nemesis.deliver(message);
-    nemesis.losePower(laggard);
+    nemesis.losePower(follower);
   }
 
-  const voters = pickQuorum(nemesis, laggard, difference(members, [leader]));
-  if (!elect(nemesis, laggard, voters)) return;
+  const voters = pickQuorum(nemesis, follower, difference(members, [leader]));
+  if (!elect(nemesis, follower, voters)) return;
   nemesis.act("propose", leader);
   nemesis.flush((message) => isWithin(difference(members, voters), message));
 }
 
-/** Adds or removes one to three voters, but never the laggard. Only the messages that pass arrive. */
+/**
+ * Adds or removes one to three voters, other than `follower`. Only the messages for which `passes` is
+ * true arrive.
+ */
 function changeOtherVoters(
   nemesis: ModelNemesis,
   leader: NodeId,
-  laggard: NodeId,
+  follower: NodeId,
   passes: MessageFilter,
 ): void {
   const { random, rules, draw } = nemesis;
@@ -96,7 +101,7 @@ function changeOtherVoters(
   const kind = random.pick(["addVoter", "remove"] as const);
   for (let left = random.pick([1, 2, 2, 3]); left > 0; left -= 1) {
     const changes = listArbitraryChanges(nemesis.node(leader), rules).filter(
-      (change) => change.kind === kind && change.member !== laggard,
+      (change) => change.kind === kind && change.member !== follower,
     );
     if (changes.length === 0) return;
     nemesis.apply({ kind: "change", member: leader, draw, change: random.pick(changes) });
@@ -111,10 +116,10 @@ function changeOtherVoters(
  */
 export function divideJoint(nemesis: ModelNemesis, leader: NodeId): void {
   const { random, rules, draw } = nemesis;
-  const division = pickDivision(nemesis, leader);
-  if (division === null) return;
+  const split = pickJointSplit(nemesis, leader);
+  if (split === null) return;
 
-  const { change, informed } = division;
+  const { change, informed } = split;
   const endBefore = lastIndex(nemesis.node(leader).log);
   nemesis.apply({ kind: "change", member: leader, draw, change });
   nemesis.flush(({ to, commit }) => informed.includes(to) || commit <= endBefore);
@@ -124,7 +129,7 @@ export function divideJoint(nemesis: ModelNemesis, leader: NodeId): void {
 }
 
 /** Picks a joint change, and who learns of its commit: all new voters, or a bare majority of them. */
-function pickDivision(nemesis: ModelNemesis, leader: NodeId) {
+function pickJointSplit(nemesis: ModelNemesis, leader: NodeId) {
   const { random, rules } = nemesis;
   const node = nemesis.node(leader);
   const changes = listArbitraryChanges(node, rules).filter(({ kind }) => kind === "enterJoint");
@@ -150,7 +155,7 @@ function pickDivision(nemesis: ModelNemesis, leader: NodeId) {
   return { change, informed: listBareMajority(change) };
 }
 
-/** Lets one side of a division commit an entry, under the old leader or a new one. */
+/** Lets one side of the split cluster commit an entry, under the old leader or a new one. */
 function tryToCommitWithin(nemesis: ModelNemesis, side: readonly NodeId[], leader: NodeId): void {
   const { random, rules } = nemesis;
   const member =
@@ -158,7 +163,8 @@ function tryToCommitWithin(nemesis: ModelNemesis, side: readonly NodeId[], leade
   if (member === leader && random.chance(evenChancePercent)) {
     nemesis.act("propose", leader);
   } else {
-    // If the pre-votes were always divided too, they would mask a bug in the count of the real votes.
+    // Often let the pre-votes reach everyone. Otherwise a failed pre-vote would mask a bug in counting
+    // the real votes.
     const preVoters = random.chance(evenChancePercent) ? side : rules.members;
     elect(nemesis, member, side, preVoters);
   }

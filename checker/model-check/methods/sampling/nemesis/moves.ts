@@ -2,17 +2,18 @@
  * Generates random executions, in the style of Jepsen: members restart, the network is partitioned, and
  * messages are delayed, duplicated and reordered.
  *
- * The bugs of Raft need several elections and writes that each get only so far, and independent faults
- * rarely line up in that way. So an execution is a sequence of *moves*, each of which takes several actions
- * and reaches only some members. For example:
+ * Raft's bugs need several elections and writes that each stop halfway, and independent faults rarely
+ * line up like that. So an execution is a sequence of *operations*, each of which takes several actions
+ * of the model and reaches only some members. For example:
  *
  *     elect        member 1 wins with the vote of member 2, which also gets its first entry
  *     propose      member 1 gets a write, and its messages reach nobody
  *     elect        member 2 wins with the vote of member 3
  *     deliverLate  member 3 gets the write that member 1 sent in the old term
  *
- * The probabilities throughout this directory are rough on purpose (see random.ts). They only make sure that
- * some executions take each branch. A change to them changes what every seed finds, but no verdict's meaning.
+ * The probabilities throughout this directory are rough on purpose (see random.ts). They only ensure
+ * that some executions take each branch. Changing one changes what every seed finds, but not what a
+ * verdict means.
  */
 
 import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
@@ -57,7 +58,8 @@ export function* generateExecutions(
   for (;;) {
     const runner = new ScheduleRunner(drawStart(options, random), step, invariants);
     const nemesis = new ModelNemesis(runner, random);
-    // The moves need every member. To restart one at once loses nothing, since it may then be idle for any time.
+    // Operations assume that every member is up. Restarting one right away excludes no behavior,
+    // because it can then stay idle for any length of time.
     for (const { node } of runner.initial.members.filter(({ up }) => !up)) {
       nemesis.draw = pickDraw(random);
       nemesis.act("restart", node.id);
@@ -77,44 +79,49 @@ export function takeModelMoves(nemesis: ModelNemesis, count: number): ScheduleSt
   });
 }
 
-/** Takes one move of the execution's profile. */
+/** Picks one operation from the execution's fault mix, and runs it. */
 export function takeMove(nemesis: ModelNemesis): void {
   const { random, profile, network } = nemesis;
   network.delayPending();
   network.loseExcessMessages(random);
   nemesis.draw = random.chance(profile.randomTimeouts) ? pickDraw(random) : 0;
 
-  const move = random.pick(profile.moves);
-  if (move === "elect") return electSomeone(nemesis);
-  if (move === "contest") return contestElection(nemesis);
-  if (move === "deliverLate") return deliverOldMessages(nemesis);
+  const operation = random.pick(profile.moves);
+  if (operation === "elect") return electSomeone(nemesis);
+  if (operation === "contest") return contestElection(nemesis);
+  if (operation === "deliverLate") return deliverOldMessages(nemesis);
 
-  const member = pickMember(nemesis, getLeaderPercent(move));
+  const member = pickMember(nemesis, getLeaderPercent(operation));
   if (member === undefined) return electSomeone(nemesis);
-  outwaitTransfer(nemesis, member);
-  if (move === "leaveBehind") return leaveBehind(nemesis, member);
-  if (move === "divideJoint") return divideJoint(nemesis, member);
-  return requestAndSpread(nemesis, move, member);
+  waitOutTransfer(nemesis, member);
+  if (operation === "leaveBehind") return leaveBehind(nemesis, member);
+  if (operation === "divideJoint") return divideJoint(nemesis, member);
+  return requestAndDeliver(nemesis, operation, member);
 }
 
-/** Returns how often a move should begin at a leader. */
-function getLeaderPercent(move: Move): number {
-  if (move === "tick" || move === "restart" || move === "pauseApply") return lowChancePercent;
-  return move === "input" ? evenChancePercent : highChancePercent;
+/**
+ * Returns the probability, in percent, with which an operation targets a leader instead of any member.
+ */
+function getLeaderPercent(operation: Move): number {
+  if (operation === "tick" || operation === "restart" || operation === "pauseApply") return lowChancePercent;
+  return operation === "input" ? evenChancePercent : highChancePercent;
 }
 
-/** A pending transfer blocks all other requests until it times out, so this lets most of that time pass. */
-function outwaitTransfer(nemesis: ModelNemesis, member: NodeId): void {
+/**
+ * Ticks a leader through most of a pending leadership transfer, which blocks all other requests until
+ * it times out.
+ */
+function waitOutTransfer(nemesis: ModelNemesis, member: NodeId): void {
   for (let left = nemesis.rules.electionTick; left > 0; left -= 1) {
     if (nemesis.node(member).leadTransferee === noNode) return;
     if (nemesis.random.chance(highChancePercent)) nemesis.act("tick", member);
   }
 }
 
-/** Gives a member a request, whose messages usually reach some group. */
-function requestAndSpread(nemesis: ModelNemesis, move: RequestMove, member: NodeId): void {
+/** Gives a member a request, and usually delivers the resulting messages within a random group. */
+function requestAndDeliver(nemesis: ModelNemesis, operation: RequestMove, member: NodeId): void {
   const { random } = nemesis;
-  request(nemesis, move, member);
+  request(nemesis, operation, member);
   if (random.chance(lowChancePercent)) return;
   if (random.chance(lowChancePercent)) deliverLate(nemesis, member);
 

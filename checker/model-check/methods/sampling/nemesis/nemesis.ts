@@ -1,13 +1,15 @@
 /**
- * The *nemesis* (Jepsen's word) is the adversary that extends one random execution. This class holds the
- * execution and its messages, and takes single actions. The moves that are built from those actions begin
- * in moves.ts. For example, this lets member 1 campaign while member 3 is cut off:
+ * Defines the *nemesis* (Jepsen's word), which injects faults into one random execution.
+ *
+ * This class holds the execution and its messages, and takes single actions. moves.ts combines those
+ * into larger operations, such as a whole election. For example, this lets member 1 campaign while
+ * member 3 is partitioned:
  *
  *     nemesis.act("timeout", 1);
  *     nemesis.flush((message) => isWithin([1, 2], message));
  *
- * An action that is not enabled is ignored, and so is every action after a violation. A move therefore
- * need not test whether its actions have worked.
+ * An action that is not enabled is ignored, and so is every action after a violation. An operation
+ * therefore need not test whether its actions have worked.
  */
 
 import { evenChancePercent, highChancePercent, type Random } from "#checker/core/random.ts";
@@ -30,7 +32,7 @@ import { drawModelProfile, type ModelProfile } from "./profile.ts";
 /** Is called after each action that has taken effect. */
 export type Observer = (nemesis: ModelNemesis) => void;
 
-/** The most messages that one exchange handles, since members may answer each other forever. */
+/** The most messages that one exchange handles, since members may reply to each other forever. */
 export const maxDeliveries = 64;
 
 export class ModelNemesis {
@@ -57,7 +59,10 @@ export class ModelNemesis {
     return this.runner.rules;
   }
 
-  /** It is drawn when it is first needed, because many forks are only stored. */
+  /**
+   * This execution's mix of faults. It is chosen on first use, because many forks are saved and never
+   * resumed.
+   */
   get profile(): ModelProfile {
     return (this.#profile ??= drawModelProfile(this.runner.start.setup, this.random));
   }
@@ -67,14 +72,14 @@ export class ModelNemesis {
     return this.#execution.members[member - 1]!.node;
   }
 
-  /** Returns a nemesis that continues from the same state, with a profile of its own. */
+  /** Returns a copy that continues from the same state, but chooses a new mix of faults. */
   fork(observer?: Observer): ModelNemesis {
     const copy = new ModelNemesis(this.runner, this.random, observer, this.network.copy());
     copy.#execution = this.#execution;
     return copy;
   }
 
-  /** Reports the actions that `run` takes to another observer. */
+  /** Calls `run` with `observer` in place of the current observer. */
   withObserver(observer: Observer, run: () => void): void {
     const usual = this.observer;
     this.observer = observer;
@@ -108,7 +113,10 @@ export class ModelNemesis {
     );
   }
 
-  /** Lets a member take a snapshot. A library may end one at any applied entry, and not only at the newest. */
+  /**
+   * Lets a member take a snapshot, often at an older index. A library may snapshot at any applied
+   * entry.
+   */
   compact(member: NodeId): void {
     const { draw, random } = this;
     const { log, commit, applied = commit } = this.node(member);
@@ -119,7 +127,10 @@ export class ModelNemesis {
     this.apply({ kind: "compact", member, draw, index });
   }
 
-  /** Upgrades any number of a rollout's members. An execution has too few restarts to get that far by itself. */
+  /**
+   * In a rolling upgrade, upgrades a random subset of the members. An execution has too few restarts to
+   * upgrade many of them by chance.
+   */
   upgradeSome(): void {
     const { random, rules } = this;
     if (!isRollout(rules)) return;
@@ -147,7 +158,11 @@ export class ModelNemesis {
     }
   }
 
-  /** Restarts a member if its disk has stalled, usually from a torn write if there is one. */
+  /**
+   * Cuts the power of a member whose disk has stalled, and restarts it. If its pending write has
+   * several parts, some of them usually reach the disk (a torn write). Does nothing if the disk has not
+   * stalled.
+   */
   losePower(member: NodeId): void {
     const torn = this.node(member).disk?.torn;
     if (torn === undefined) return;

@@ -1,12 +1,12 @@
 /**
- * The messages of a random execution. Each is in one of three queues:
- *
- * - *pending*: it was sent during the current move, and may arrive in that move;
- * - *delayed*: its move has passed it over, so it arrives late or never;
+ * Holds the messages of a random execution. An execution is a sequence of operations, such as an
+ * election (moves.ts), and each message is in one of three queues:
+ * - *pending*: it was sent during the current operation, and may arrive during it;
+ * - *delayed*: its operation did not deliver it, so it arrives later or never;
  * - *delivered*: it has arrived, and may arrive again as a duplicate.
  *
- * A partition is therefore no state of the network. To cut member 3 off, a move delivers the pending
- * messages between 1 and 2, and delays the rest.
+ * The network therefore needs no state for partitions. To isolate member 3, an operation delivers the
+ * pending messages between 1 and 2, and delays the rest.
  */
 
 import { countBy, remove } from "es-toolkit";
@@ -17,7 +17,7 @@ import { isElectionType, isMessageType, type Message } from "#model/raft/message
 
 export type MessageFilter = (message: Message) => boolean;
 
-/** The most delayed messages that are remembered, and the most delivered ones. */
+/** The limit on the length of the delayed queue, and of the delivered queue. */
 const maxRemembered = 64;
 
 /** Each queue has its oldest message first. */
@@ -83,8 +83,8 @@ export class ModelNetwork {
   }
 
   /**
-   * Loses delayed messages until few enough are left. Of two random ones, it loses the one of the more
-   * common type, because some bugs need an old message of an uncommon type.
+   * Drops delayed messages until the queue is within its limit. Of two random messages, it drops the
+   * one whose type is more common, because some bugs need an old message of an uncommon type.
    */
   loseExcessMessages(random: Random): void {
     const delayed = this.#delayed;
@@ -106,10 +106,16 @@ const rareTypes = new Set([
   "MsgProp",
 ]);
 
-/** Tests whether a message is too rare to meet a partition by chance. A module's own types count as rare. */
+/**
+ * Tests whether a message's type is so rare that a fault would seldom hit it by chance. Custom types
+ * count as rare.
+ */
 export const isRare = ({ type }: Message): boolean => rareTypes.has(type) || !isMessageType(type);
 
-/** Tests whether a message may be part of an election, as any of a module's own types may. */
+/**
+ * Tests whether a message may be part of an election. We assume that any of a module's custom types may
+ * be.
+ */
 export const isVote = ({ type }: Message): boolean => isElectionType(type) || !isMessageType(type);
 
 export const isWithin = (group: readonly NodeId[], { from, to }: Message): boolean =>

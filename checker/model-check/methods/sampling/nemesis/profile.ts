@@ -1,9 +1,9 @@
 /**
- * Draws the *profile* of a random execution: its own mix of moves and faults.
+ * Chooses the *profile* of a random execution: its own mix of operations and faults.
  *
- * One kind of fault often masks another. With frequent restarts, for example, no leader lasts long enough
- * to take a snapshot. So each execution leaves some kinds out altogether, and has much of others (swarm
- * testing, Groce et al., 2012). The lists below are the values from which it picks.
+ * One kind of fault often masks another. With frequent restarts, for example, no leader lasts long
+ * enough to take a snapshot. So each execution omits some kinds altogether, and has many of others.
+ * This is swarm testing (Groce et al., 2012).
  */
 
 import {
@@ -21,45 +21,54 @@ import { allowsJointChanges } from "#model/raft/rules.ts";
 /** A move that begins with a fault, a request or a timeout at one member (see requests.ts). */
 export type RequestMove = Exclude<ClusterAction["kind"], ActionWithoutMove> | "timeout";
 
-/** A combination of actions that rarely arises by chance. moves.ts names the function of each. */
-const scriptedMoves = ["elect", "contest", "deliverLate", "leaveBehind", "divideJoint"] as const;
+/**
+ * The operations that combine actions in ways that rarely arise by chance. moves.ts dispatches them.
+ */
+const scriptedOperations = ["elect", "contest", "deliverLate", "leaveBehind", "divideJoint"] as const;
 
-export type Move = RequestMove | (typeof scriptedMoves)[number];
+export type Move = RequestMove | (typeof scriptedOperations)[number];
 
-export const isRequestMove = (move: Move): move is RequestMove =>
-  !scriptedMoves.some((scripted) => scripted === move);
+export const isRequestMove = (operation: Move): operation is RequestMove =>
+  !scriptedOperations.some((scripted) => scripted === operation);
 
-/** Apart from `moves`, each field is the probability of something, in percent. */
+/**
+ * Apart from `operations`, each field is the probability, in percent, of the event that its comment
+ * describes.
+ */
 export interface ModelProfile {
-  /** Each move appears as often as its weight says. */
+  /** The operations to pick from. Each appears as often as its weight says. */
   readonly moves: readonly Move[];
-  /** A message of an earlier term on the same link, right after a delivery. */
+  /** Right after a delivery, a message of an earlier term arrives on the same link. */
   readonly staleMessage: number;
-  /** The next delivery is that of a random pending message, instead of the oldest. */
+  /** A random pending message is delivered next, instead of the oldest. */
   readonly reorder: number;
   /** A message arrives twice in a row. */
   readonly duplicate: number;
-  /** A tick of the receiver just before a delivery. */
+  /** The receiver ticks just before a delivery. */
   readonly tick: number;
-  /** A member that times out or restarts just before an answer reaches it. */
+  /** A member times out or restarts just before a reply reaches it. */
   readonly lateAnswer: number;
-  /** A request to a member that has just received a message. */
+  /** A member gets a request right after it has received a message. */
   readonly interruption: number;
-  /** The delay of a rare message, although its receiver is within reach. */
+  /** A message of a rare type is delayed, although its receiver is reachable. */
   readonly rareMessageDelay: number;
-  /** A move that ends early, or in which one type of message is delayed. */
+  /** An operation ends early, or delays all messages of one type. */
   readonly incompleteMove: number;
-  /** A move that reaches every member. */
+  /** An operation's messages reach every member. */
   readonly connected: number;
-  /** A compaction right after a commit. */
+  /** A member compacts its log right after a commit. */
   readonly compaction: number;
-  /** A disk that stalls just before a delivery, or a power loss just after one. */
+  /** A disk stalls just before a delivery, or loses power just after one. */
   readonly powerLoss: number;
-  /** A move whose election timeouts are random, rather than the shortest ones. */
+  /** An operation uses random election timeouts, instead of the shortest ones. */
   readonly randomTimeouts: number;
 }
 
-const moveWeights: Record<Move, readonly number[]> = {
+/**
+ * Each profile picks one weight from each list. A weight of 0 disables the operation for that
+ * execution.
+ */
+const operationWeights: Record<Move, readonly number[]> = {
   elect: [1, 3, 6],
   contest: [0, 0, 1, 3],
   deliverLate: [0, 1, 3],
@@ -77,13 +86,13 @@ const moveWeights: Record<Move, readonly number[]> = {
   stallDisk: [0, 1, 3],
   input: [0, 1, 3, 6],
 };
-const allMoves = Object.keys(moveWeights) as Move[];
+const allOperations = Object.keys(operationWeights) as Move[];
 
 export function drawModelProfile(setup: ModelSetup, random: Random): ModelProfile {
   const moves: Move[] = [];
-  for (const move of allMoves) {
-    if (!isPossible(move, setup)) continue;
-    for (let weight = random.pick(moveWeights[move]); weight > 0; weight -= 1) moves.push(move);
+  for (const operation of allOperations) {
+    if (!isPossible(operation, setup)) continue;
+    for (let weight = random.pick(operationWeights[operation]); weight > 0; weight -= 1) moves.push(operation);
   }
   return {
     moves,
@@ -103,9 +112,9 @@ export function drawModelProfile(setup: ModelSetup, random: Random): ModelProfil
 }
 
 /** Tests whether the scenario and the variant have what a move needs. */
-function isPossible(move: Move, { variant, scenario }: ModelSetup): boolean {
+function isPossible(operation: Move, { variant, scenario }: ModelSetup): boolean {
   const { budgets, appliesLate } = scenario;
-  switch (move) {
+  switch (operation) {
     case "read":
       return Boolean(budgets.reads);
     case "transfer":

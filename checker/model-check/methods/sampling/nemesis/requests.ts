@@ -1,7 +1,9 @@
 /**
- * Gives one member a client's request, a fault or a timeout, with random parameters. That is how most moves
- * begin. The request "transfer", for example, asks the member to hand over to some random member. The
- * messages that follow stay pending, and the caller decides who gets them.
+ * Gives one member a client request, a fault or a timeout, with random parameters. Most operations of
+ * the random search (moves.ts) begin that way.
+ *
+ * For example, the request "transfer" asks the member to transfer its leadership to a random member.
+ * The resulting messages stay pending, and the caller decides which of them arrive.
  */
 
 import { partition } from "es-toolkit";
@@ -57,7 +59,8 @@ export function request(nemesis: ModelNemesis, kind: RequestMove, member: NodeId
       return nemesis.apply({ kind: node.isApplyPaused ? "resumeApply" : kind, member, draw });
 
     case "stallDisk":
-      // A member has `disk` only once that has stalled.
+      // `disk` is set only while the disk is stalled. In that case, the next stage of this fault is the
+      // power loss.
       if (node.disk) return nemesis.losePower(member);
       nemesis.act(kind, member);
       if (random.chance(evenChancePercent))
@@ -69,13 +72,19 @@ export function request(nemesis: ModelNemesis, kind: RequestMove, member: NodeId
   }
 }
 
-/** Draws a move from the profile. If that begins with a request, the member gets it. */
+/**
+ * Picks an operation from the execution's fault mix. If it is a plain request, gives that to the
+ * member.
+ */
 export function interrupt(nemesis: ModelNemesis, member: NodeId): void {
   const move = nemesis.random.pick(nemesis.profile.moves);
   if (isRequestMove(move)) request(nemesis, move, member);
 }
 
-/** Picks a single change as often as a step of joint consensus, however many of each there are. */
+/**
+ * Picks a membership change. Single and joint changes are equally likely, however many of each there
+ * are.
+ */
 export function pickChange(changes: readonly ConfChange[], random: Random): ConfChange {
   const [single, joint] = partition(changes, (change) => "member" in change);
   const isJoint = joint.length > 0 && (single.length === 0 || random.chance(evenChancePercent));
@@ -87,7 +96,10 @@ function repeatUpTo(most: number, nemesis: ModelNemesis, kind: "tick" | "propose
     nemesis.act(kind, member);
 }
 
-/** Tells a leader how some of its snapshots have fared. Until then, it sends those peers no entries. */
+/**
+ * Reports success or failure for some of a leader's pending snapshots. Until then, it sends those peers
+ * no entries.
+ */
 function reportSomeSnapshots(nemesis: ModelNemesis, member: NodeId): void {
   const { random, draw } = nemesis;
   for (const { id: to, state } of nemesis.node(member).progress) {

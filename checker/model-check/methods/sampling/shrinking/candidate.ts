@@ -1,10 +1,11 @@
 /**
- * Runs a *candidate*: a changed copy of a failing schedule, which may or may not fail too.
+ * Runs a *candidate* for the shrinker: an edited copy of a failing list of actions, which may or may
+ * not fail too.
  *
- * A change early in a schedule alters the messages that are sent later. If an election is removed, "deliver
- * the MsgApp of term 3" names a message that no longer exists. So each delivery remembers its *source*, the
- * step that sent its message, and takes what that step sends now. A late message thus stays late, although its
- * term or index has changed.
+ * An early edit alters the messages that are sent later. If an election is removed, "deliver the MsgApp
+ * of term 3" names a message that no longer exists. So each delivery remembers its *source*, the step
+ * that sent its message, and delivers whatever that step sends now. A delayed message thus stays
+ * delayed, although its term or index has changed.
  */
 
 import { takeWhile } from "es-toolkit";
@@ -34,16 +35,19 @@ export interface ExecutedAction {
   readonly source: ScheduleState | undefined;
 }
 
-/** A failure to try. Its steps still have the results of the run from which it was derived. */
+/**
+ * An edited execution to try. Until it is run, its steps still hold the results of the execution that
+ * it was copied from.
+ */
 export interface Candidate extends Omit<FailingExecution, "execution"> {
   readonly steps: readonly ExecutedAction[];
 }
 
 /**
- * Which append a delivery takes:
- * - "fromSource": the one that its source sends now, like any other message;
- * - "fitting": preferably one that continues the receiver's log. After a change to the lengths of the logs,
- *   the receiver would reject the other.
+ * Which MsgApp a delivery takes when a candidate is run:
+ * - "fromSource": the one that its source sends now, as for any other message.
+ * - "fitting": preferably one that continues the receiver's log. This helps after an edit that changes
+ *   the lengths of the logs, when the receiver would reject the source's message.
  */
 export type AppendChoice = "fromSource" | "fitting";
 
@@ -55,9 +59,9 @@ export function listSteps({ runner, execution }: FailingExecution): ExecutedActi
 }
 
 /**
- * Runs a candidate up to its first violation, and drops its actions that are no longer enabled.
+ * Runs a candidate up to its first violation, and drops the actions that are no longer enabled.
  *
- * @param known - A candidate that has been run. The steps with which both begin are not run again.
+ * @param known - A candidate that has already been run. Their common prefix is not run again.
  */
 export function runCandidate(
   { runner, down, steps: planned }: Candidate,

@@ -1,10 +1,10 @@
 /**
- * Shrinks a failing schedule, so that its trace shows the bug and little else.
+ * Shrinks a failing execution, so that its trace shows the bug and little else.
  *
- * A random execution may take 300 actions among five members to elect two leaders, where 20 among three would
- * do. The shrinker keeps the best failure so far, tries a smaller candidate, and adopts it if it still fails.
- * It removes blocks of actions (delta-debugging.ts), and simplifies the initial
- * state (simplifications.ts). Every candidate is run, so a proposal that makes no sense only wastes time.
+ * A random execution may take 300 actions among five members to elect two leaders, where 20 among three
+ * would do. The shrinker keeps the best failure so far, tries a smaller candidate, and adopts it if it
+ * still fails. It removes blocks of actions (delta-debugging.ts), and simplifies the initial state
+ * (simplifications.ts). Every candidate is run, so an edit that makes no sense only wastes time.
  */
 
 import { LimitReachedError, type Limits } from "#checker/core/explore/limits.ts";
@@ -23,19 +23,24 @@ import {
 } from "./candidate.ts";
 import { listSimplifications, type CandidateChange } from "./simplifications.ts";
 
-/** A schedule with more actions is first cut in blocks, of which the smallest has `minCoarseBlock`. */
+/**
+ * An execution longer than this first loses large blocks, of at least `minCoarseBlock` actions each.
+ */
 const maxShortLength = 600;
 const minCoarseBlock = 64;
 
-/** Large blocks are tried at every half of their size, and small ones at every position. */
+/** Block sizes to try early. A large block advances by half its size, and a small one by one action. */
 const largeBlocks = [64, 16];
-/** These cost as much to try as single actions, but can seldom be removed. */
+/**
+ * Block sizes to try only when nothing else helps. They cost as much as single actions, but can seldom
+ * be removed.
+ */
 const lastResortBlocks = [2, 3, 4, 6];
 
 /**
- * Returns a failure from which no single action can be removed, or the smallest one so far if the limits stop
- * the search. Its size and election timeout stay within those of `options`, and its start among those that the
- * variant allows.
+ * Returns a failure from which no single action can be removed, or the smallest one so far if a limit
+ * is reached. The result has a cluster size and an election timeout that `options` allows, and an
+ * initial state that the variant allows.
  */
 export async function shrinkFailure(
   original: FailingExecution,
@@ -77,7 +82,8 @@ class Shrinker {
     let before: FailingExecution;
     do {
       before = this.best;
-      // This comes first, while spare actions can still make up for what it changes.
+      // Simplify before removing actions, while there are still extra ones that can make up for the
+      // change.
       this.#simplify();
       await removeTerms(this.#asShrinkable("fitting"), ({ action }) => action.kind === "timeout");
       for (const size of largeBlocks) await this.#removeBlocks(size, size / 2);
@@ -125,8 +131,9 @@ class Shrinker {
   }
 
   /**
-   * The new order of deliveries can make an action needless, and so can a message that another step sends as
-   * well. The later deliveries therefore forget their sources here, and may take any similar message.
+   * Makes a last pass over single actions. Reordering the deliveries can make an action unnecessary,
+   * and so can another step that sends the same message. So here the later deliveries forget which step
+   * sent their message, and take any similar one.
    */
   async #removeLastNeedlessActions(): Promise<void> {
     let i = this.best.steps.length - 1;
@@ -158,8 +165,9 @@ class Shrinker {
 }
 
 /**
- * Moves each delivery directly behind its source, unless its receiver acts in between. A trace is easier to
- * read if a response follows its request. The last step shows the violation, so it is not moved forward.
+ * Moves each delivery directly behind the step that sent its message, unless its receiver acts in
+ * between. A trace is easier to read if a reply follows its request. The last step shows the violation,
+ * so it stays last.
  */
 function deliverPromptly(steps: readonly ExecutedAction[]): ExecutedAction[] {
   const waiting = [...steps];

@@ -21,10 +21,11 @@ import type { Candidate } from "./candidate.ts";
 export type CandidateChange = Partial<Candidate>;
 
 /**
- * Lists changes that each make a candidate strictly simpler, so that applying them comes to an end.
+ * Lists the edits to try. Each makes the candidate strictly simpler, which guarantees that shrinking
+ * ends.
  *
- * @param simplest - What shrinking aims for, and must not go below. It has the plain settings, and the
- *   fewest members and the shortest election timeout that the user allows.
+ * @param simplest - The scenario that shrinking aims for, and must not go below. It has the default
+ *   settings, and the fewest members and the shortest election timeout that the user allows.
  */
 export const listSimplifications = (
   candidate: Candidate,
@@ -36,6 +37,7 @@ export const listSimplifications = (
   ...listSimplerRequests(candidate),
 ];
 
+/** Returns a runner like the given one, but with another initial state. */
 function withStart(
   { start, step, properties }: ScheduleRunner,
   scenario: Scenario,
@@ -47,7 +49,10 @@ function withStart(
 
 // Fewer members
 
-/** Removes each member, and each pair. Removing two of five also lowers the quorum, which one does not. */
+/**
+ * Tries removing each member, and each pair. Removing two of five lowers the quorum size, which
+ * removing one does not.
+ */
 function listSmallerClusters(candidate: Candidate, minMembers: number): CandidateChange[] {
   const { members } = candidate.runner.rules;
   const { voters = members } = candidate.runner.start.setup.scenario;
@@ -73,7 +78,8 @@ function removeMembers({ runner, steps, down }: Candidate, removed: readonly Nod
   if (cluster !== undefined)
     smaller.cluster = kept.map(({ node }, i) => ({ ...cluster[node - 1]!, name: all[i]!.name }));
 
-  // Going through the members' names renumbers every ID in an action. A removed one becomes `noNode`.
+  // Converting the IDs to names and back renumbers all of them. The ID of a removed member becomes
+  // `noNode`.
   const remaining = steps
     .map((step) => {
       const action = numberMembers<ScheduleAction>(nameMembers(step.action, all), kept);
@@ -122,10 +128,14 @@ function listPlainerSettings(scenario: Scenario, plain: Scenario): Scenario[] {
 /** A bug may need some earlier terms, but seldom more than these. */
 const lowTerms = [1, 2, 3];
 
-/** Lowers the initial term. All members of a drawn start have one term, which is also that of their entries. */
+/**
+ * Lowers the initial term. In a generated initial state, all members and all their entries have the
+ * same term.
+ */
 function listLowerTerms(scenario: Scenario, plain: Scenario): Scenario[] {
   const { cluster } = scenario;
-  // A term below the plain one would be raised to that again, and shrinking would never end.
+  // Stay above `plain.term`. `listPlainerSettings` would raise a lower term again, and shrinking would
+  // never end.
   if (cluster === undefined)
     return lowTerms
       .filter((term) => plain.term < term && term < scenario.term)
@@ -184,7 +194,10 @@ function listShorterTimeouts(candidate: Candidate, minElectionTick: number): Can
   return changes;
 }
 
-/** Also shortens each run of ticks. One that lets a lease expire would now last for several timeouts. */
+/**
+ * Sets a shorter election timeout, and truncates each series of ticks to match. Otherwise, a series
+ * that just let a lease expire would now last for several timeouts.
+ */
 function withElectionTick({ runner, steps }: Candidate, electionTick: number): CandidateChange {
   const isTickOf = (member: NodeId, i: number): boolean =>
     steps[i]?.action.kind === "tick" && steps[i].action.member === member;
