@@ -121,7 +121,10 @@ export function allowFaults(setup: ModelSetup, steps: readonly RunStep[]): Model
   return { variant: setup.variant, scenario, searchConfig };
 }
 
-/** Says whether a step delivers a message that was sent before its receiver crashed, or while that was down. */
+/**
+ * Says what a delivered message has survived: a `crash` of its receiver after it was sent, or `downtime`
+ * of its receiver when it was sent. The model drops such messages unless the scenario allows them.
+ */
 function findSurvivedOutage(steps: readonly RunStep[], position: number) {
   const { action } = steps[position]!;
   if (!("message" in action) || action.kind === "lose") return { crash: false, downtime: false };

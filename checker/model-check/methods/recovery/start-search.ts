@@ -58,7 +58,7 @@ const baseStartCount = 300;
 /** We suspect a livelock if a cluster is still unstable after this many election timeouts. */
 const timeoutsBeforeSuspicion = 50;
 
-/** The trace of such a cluster is cut off after this many actions. */
+/** The trace of such a cluster ends after this many actions. */
 const maxRecordedActions = 80;
 
 /**
@@ -181,7 +181,7 @@ function reportIfUnsettled(
 
   const { upgrades, ...scenario } = setup.scenario;
   const needsNoUpgrade = upgrades !== undefined && runLongTrial({ ...setup, scenario }).isTroubled;
-  const doubt = {
+  const unsettled = {
     kind: "unsettledStart",
     start: summarizeStart(start),
     timeouts: timeoutsBeforeSuspicion,
@@ -191,8 +191,8 @@ function reportIfUnsettled(
   const property = checker.properties[0]!;
   const followed = followBeginning(troubledRun, steps);
   const claim = { kind: "walk", property: property.name } as const;
-  const trace = recordFollowed(followed, { claim, reason: describeReason(doubt) }, steps);
-  return { ...leaveUndecided(property, doubt), trace };
+  const trace = recordFollowed(followed, { claim, reason: describeReason(unsettled) }, steps);
+  return { ...leaveUndecided(property, unsettled), trace };
 }
 
 /**

@@ -85,6 +85,7 @@ class TrapSearch {
   readonly #leaderWatch: LeaderWatch | null;
   readonly #finder: SuspectFinder;
 
+  /** All suspects so far. */
   readonly #suspects: Suspect[] = [];
   /** The suspects for which no recovery path is known. */
   readonly #undecided = new Set<Suspect>();

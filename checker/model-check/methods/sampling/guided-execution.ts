@@ -27,7 +27,7 @@ import { deliverAndFollowUp, tryElections, tryMinorityRead, tryStaleRead } from 
 
 const maxMovesAfterResuming = 7;
 
-/** The most old messages that are tried before each move. */
+/** The most old messages that are tried before each operation. */
 const maxLateTrials = 3;
 
 /** Returns the first trial that violates an invariant, or else the execution itself. */
@@ -73,7 +73,7 @@ function takeMovesWithTrials(
   moves: number,
 ): ModelNemesis {
   for (let taken = 0; nemesis.execution.violated === null; taken += 1) {
-    // These trials examine every state, including the one after the last move.
+    // These trials examine every state, including the one after the last operation.
     const violating = tryElections(nemesis, source.observe) ?? tryReads(source, nemesis);
     source.saveIfNearMiss(nemesis);
     if (violating !== null) return violating;

@@ -37,7 +37,13 @@ export class InvariantMonitor {
     return new ScheduleState(members, this.initialEnvironment.clients, clocks, history);
   }
 
-  /** Returns the state after a step, which is the latest part of `lastTaken`, the action number `length`. */
+  /**
+   * Returns the state after one step of the model.
+   *
+   * @param lastTaken - The action to which the step belongs. One action, such as a timeout, can take
+   *   several steps.
+   * @param length - The number of actions in the execution, including that one.
+   */
   extend(
     state: ScheduleState,
     step: MemberStep,

@@ -1,7 +1,7 @@
 /**
  * Lets the built-in invariants check one member's step, without the cluster around it.
  *
- * For example, "the commit index never decreases" needs only a node before and after a step, which is
+ * For example, "a leader never removes an entry" needs only a node before and after a step, which is
  * all that some proofs have. The invariants expect running members, so these functions wrap the nodes
  * as such.
  */

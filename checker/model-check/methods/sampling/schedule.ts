@@ -61,7 +61,7 @@ export type ActionWithoutMove =
   | ("deliver" | "duplicate" | "lose" | "isolate" | "cut" | "heal")
   // A member may take any number of ticks, or none, between the steps of the others.
   | ("pause" | "resume" | "missedTick" | "peersConnect" | "advance")
-  // These are part of the moves "restart", "read", "timeout" and "pauseApply".
+  // These are part of the operations "restart", "read", "timeout" and "pauseApply".
   | ("crash" | "losePower" | "retryRead" | "reportSnapshot" | "resumeApply")
   // The search for unrecoverable states takes these steps after the schedule has ended.
   | ("stopFaults" | "notice");

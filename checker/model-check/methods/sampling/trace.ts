@@ -59,7 +59,11 @@ export function recordCounterexamples(
   return traces;
 }
 
-/** Follows a schedule, and then crashes the members that are down. */
+/**
+ * Takes an execution's steps in the model, and then crashes the members in `failure.down`.
+ *
+ * @throws Error if the model lacks one of the steps.
+ */
 export function followSchedule(
   failure: FailingExecution,
   step: ConcreteTimeoutStepFunction,

@@ -17,32 +17,32 @@
  *    by induction, a log has either all entries of a gap between two cuts or none, and they are of one term.
  *    An append may still *begin* in a gap, as when a leader probes backwards. All indexes of a gap compare
  *    alike with every cut, so the search sends only the appends that begin at the first and the last of them.
- *    The audit demands that the others have the same effect as the last. It tests that on a sample, so a
+ *    The audit requires that the others have the same effect as the last. It tests that on a sample, so a
  *    module that singles out another index of a long gap can escape it.
  * 2. **Snapshots.** Logs keep their compaction points, and a leader may send its snapshot at any time. A
  *    snapshot hides entries from the state invariants, on which step 5 of the other argument relies. So we
- *    demand that each initial entry up to the highest compaction point is committed by its holder. These
+ *    require that each initial entry up to the highest compaction point is committed by its holder. These
  *    entries then agree, new ones lie above them (LeaderCompleteness), and no log is compacted further
  *    (`cuts`). So no hidden entry can be in conflict with another.
  * 3. **The first term** is the latest that is known to have had a leader, or else the lowest term of a member.
  *    No election can succeed in it or before it (see 4). So it is searched only once, from the members' real
- *    nodes, with its leader as member 1 if that is still in office.
+ *    nodes, with its leader as member 1 if that is still the leader.
  * 4. **Members behind** the first term could campaign in it. If there are none, nobody can (`oneLeader`), and no
- *    step belongs to an earlier term. Otherwise we demand that none of them leads, and that those who may still
+ *    step belongs to an earlier term. Otherwise we require that none of them leads, and that those who may still
  *    vote for one are no majority. The earlier terms, which are not searched, then have no leader. That nothing
  *    but terms and votes change in such a term follows from reading `model/raft`, so a module is declined.
  * 5. **Members ahead** of the first term take no step until the sorted execution reaches their term. In the
  *    search they do take part, which only adds behavior, and compares their commits with more leaders. When its
  *    own term comes, such a member is a follower without a leader (by 3), but it may have voted. So each later
  *    term also starts with followers that have cast such a vote.
- * 6. **The past.** The histories of the invariants begin with what the initial state shows, and we demand that
+ * 6. **The past.** The histories of the invariants begin with what the initial state shows, and we require that
  *    this violates none. Its leaders conflict with no later one, by 3. Its commit indexes and votes are in the
  *    nodes of the search. The only new entries of its terms come from the first term's leader, which already has
  *    all others of that term. A state that may lack this, or any other invariant of Raft, is declined
  *    (model/cluster/scenarios/inconsistent-start.ts).
  *
  * `cuts` is checked on every transition of the search, and tested on the audit's sample, whose random executions
- * begin in the scenario. The other demands concern only the initial state, and this file checks them.
+ * begin in the scenario. The other requirements concern only the initial state, and this file checks them.
  */
 
 import { omit, sortBy, uniq } from "es-toolkit";

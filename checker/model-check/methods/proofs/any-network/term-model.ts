@@ -76,7 +76,7 @@ export function createIncomingMessage(
 }
 
 /**
- * Erases timers, flow control, pre-votes, rejected votes and a module's own state. A non-leader ends
+ * Erases timers, flow control, pre-votes, rejected votes and a module's custom state. A non-leader ends
  * up with an expired election timer and an expired lease.
  */
 export function eraseHiddenState(node: NodeState, rules: RaftRules): NodeState {

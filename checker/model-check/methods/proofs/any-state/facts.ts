@@ -2,7 +2,7 @@
  * Checks what the proof from any state assumes about heartbeats and timers, which its searches do not model.
  * README.md states these facts in full:
  *
- * - F1: a leader sends heartbeats on every tick, and stays in office while a quorum answers.
+ * - F1: a leader sends heartbeats on every tick, and stays leader while a quorum replies.
  * - F2: a member follows a leader whose term is not lower than its own.
  * - F3: a leader of a lower term is told the higher one, and steps down.
  * - F4: a timer expires after one to two timeouts.

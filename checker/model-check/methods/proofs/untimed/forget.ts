@@ -42,12 +42,12 @@ export function forgetPast(cluster: UntimedCluster, state: UntimedState): Untime
   const members = state.members.slice();
   for (let i = 0; i < members.length; i += 1) {
     const member = members[i]!;
-    const silence = hasRunningLeader(member, state.members) ? member.silence : cluster.silenceLimit;
+    const ticksSinceReset = hasRunningLeader(member, state.members) ? member.ticksSinceReset : cluster.tickLimit;
     if (messages.length === 0) {
       const node = forgetElection(cluster, member.node, state.members);
-      members[i] = copyUntimedMember(member, { node, silence, isLeaseExpired: false });
-    } else if (silence !== member.silence) {
-      members[i] = copyUntimedMember(member, { silence });
+      members[i] = copyUntimedMember(member, { node, ticksSinceReset, isLeaseExpired: false });
+    } else if (ticksSinceReset !== member.ticksSinceReset) {
+      members[i] = copyUntimedMember(member, { ticksSinceReset });
     }
   }
   return { members, messages, budget: state.budget };

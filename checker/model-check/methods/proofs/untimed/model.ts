@@ -7,6 +7,7 @@
  * later. This model keeps only that distinction, so its size does not depend on the timeout.
  *
  * ## Soundness
+ *
  * Every execution of the exact model has a counterpart here, with the same campaigns, elections and
  * step-downs. So what holds here holds there. The reverse is false: this model lets three followers
  * time out in any order, even if their real timers allow only one. Each part of the argument is in
@@ -32,7 +33,7 @@ import type { ClusterTransitionSystem } from "#model/cluster/system.ts";
 import { forgetPast } from "./forget.ts";
 import { listForcedDeliveries, listNecessaryEdges } from "./partial-order.ts";
 import type { Renumberer } from "./renumber.ts";
-import { computeSilenceLimit, type UntimedCluster } from "./silence.ts";
+import { chooseTickLimit, type UntimedCluster } from "./silence.ts";
 import type { UntimedEdge, UntimedMember, UntimedState } from "./state.ts";
 import { assertTimerInRange } from "./step-assumptions.ts";
 import type { UntimedSteps } from "./steps.ts";
@@ -83,8 +84,8 @@ export class UntimedModel {
     omitsForwarding = false,
   ) {
     const { memberRules } = exact;
-    const silenceLimit = computeSilenceLimit(setup, memberRules);
-    this.#cluster = { memberRules, steps, silenceLimit, omitsForwarding };
+    const tickLimit = chooseTickLimit(setup, memberRules);
+    this.#cluster = { memberRules, steps, tickLimit, omitsForwarding };
     this.initial = createInitialState(this.#cluster, setup, exact);
   }
 
@@ -149,7 +150,7 @@ function createInitialState(
       up,
       isolated,
       isTarget: scenario.targets.includes(node.id),
-      silence: isTimerAtZero ? 0 : cluster.silenceLimit,
+      ticksSinceReset: isTimerAtZero ? 0 : cluster.tickLimit,
       isLeaseExpired: false,
       advance: pendingAdvanceTicks > 0 ? classifyAdvance(isolated, isTimerAtZero) : "none",
     };

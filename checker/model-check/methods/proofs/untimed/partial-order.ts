@@ -43,7 +43,7 @@ import { mayPropose } from "./writes.ts";
 type Reduction =
   | { readonly kind: "none" }
   | { readonly kind: "receiverFirst"; readonly receiver: number }
-  | { readonly kind: "hubFirst"; readonly central: number }
+  | { readonly kind: "centralFirst"; readonly central: number }
   | { readonly kind: "oldestResponseFirst" };
 
 /** Lists the edges from a state that the search must explore. */
@@ -54,7 +54,7 @@ export function listNecessaryEdges(cluster: UntimedCluster, state: UntimedState)
       return listStepsOf(cluster, state, allMembers);
     case "receiverFirst":
       return listStepsOf(cluster, state, onlyMember(reduction.receiver));
-    case "hubFirst":
+    case "centralFirst":
       return listStepsOf(cluster, state, selectCentralAndItsReceivers(cluster, state, reduction.hub));
     case "oldestResponseFirst":
       return listOldestDeliveries(cluster, state);
@@ -92,12 +92,12 @@ function chooseReduction(cluster: UntimedCluster, state: UntimedState): Reductio
     return receiver === null ? { kind: "none" } : { kind: "receiverFirst", receiver };
   }
 
-  // Cases 2 and 3 assume that only the hub can get a write. They also rely on how the built-in rules handle
+  // Cases 2 and 3 assume that only the central member can get a write. They also rely on how the built-in rules handle
   // a whole series of responses, which the tests of single steps cannot show for a user's module.
   const mayOthersGetWrite = state.budget.proposals > 0 && !cluster.omitsForwarding;
   if (mayOthersGetWrite || cluster.steps.isModule) return { kind: "none" };
   if (mayOldestResponseGoFirst(cluster, state, central)) return { kind: "oldestResponseFirst" };
-  return { kind: "hubFirst", central };
+  return { kind: "centralFirst", central };
 }
 
 /** Tests whether another member may start an exchange of its own before the network is empty. */
@@ -108,7 +108,7 @@ function mayStartOtherExchange(cluster: UntimedCluster, state: UntimedState, cen
 
   const mayWrite = budget.proposals > 0 || messages.some(({ type }) => type === "MsgProp");
   if (!mayWrite) return false;
-  // Only the hub gets votes, so no other member becomes a leader before the network is empty.
+  // Only the central member gets votes, so no other member becomes a leader before the network is empty.
   if (cluster.omitsForwarding)
     return members.some((_, i) => i !== central && mayPropose(cluster, state, i));
   // In a module, any member may act on a write. The built-in rules pass the write to the member's leader.
@@ -118,7 +118,7 @@ function mayStartOtherExchange(cluster: UntimedCluster, state: UntimedState, cen
 }
 
 /**
- * Tests whether a partition of the hub may heal. The order of steps then matters, because a response that
+ * Tests whether a partition of the central member may heal. The order of steps then matters, because a response that
  * is sent before the heal is lost, while the same response arrives if it is sent afterwards.
  */
 const mayCentralReconnect = ({ members, budget }: UntimedState, central: number): boolean =>
@@ -127,7 +127,7 @@ const mayCentralReconnect = ({ members, budget }: UntimedState, central: number)
 /**
  * Case 1: finds a member that has a request waiting, and whose steps can precede all others.
  *
- * Only the hub sends to that member, and links are FIFO, so no other message can overtake the request.
+ * Only the central member sends to that member, and links are FIFO, so no other message can overtake the request.
  * Any execution can therefore be reordered to start with the receiver's step, and every member still
  * takes the same steps.
  *
@@ -136,7 +136,7 @@ const mayCentralReconnect = ({ members, budget }: UntimedState, central: number)
  * must be *monotonic*: a leader stays unchanged, and any other member keeps its entries and its commits.
  *
  * A monotonic step may raise the receiver's term, which can hide a violation of LeaderCompleteness. But
- * only a leader other than the hub can be at fault then, and that leader already has its role and its log
+ * only a leader other than the central member can be at fault then, and that leader already has its role and its log
  * in the present state.
  */
 function findFirstReceiver(
@@ -145,8 +145,8 @@ function findFirstReceiver(
   central: number,
 ): number | null {
   const { members, messages, budget } = state;
-  // If the hub crashes and restarts, an early response is lost, while a late response arrives. Both
-  // orders are equivalent only if the restarted hub ignores the response. The built-in rules do so
+  // If the central member crashes and restarts, an early response is lost, while a late response arrives. Both
+  // orders are equivalent only if the restarted central member ignores the response. The built-in rules do so
   // unless the response has a higher term. Of a module, we cannot know.
   const mayCentralRestart = budget.restarts > 0 && (budget.crashes > 0 || !members[central]!.up);
   if (mayCentralRestart && cluster.steps.isModule) return null;
@@ -171,10 +171,10 @@ function findFirstReceiver(
 /**
  * Case 2: returns the members whose steps are explored while only responses are in flight.
  *
- * Until the hub takes a step, the other members can only fail or be repaired. Postponing those events
- * until after the hub's step changes nothing, with one exception. A member that restarts or reconnects
- * first receives what the hub sends in that step, and would otherwise miss it. The step may also be a
- * write, which the hub sends to everyone.
+ * Until the central member takes a step, the other members can only fail or be repaired. Postponing those events
+ * until after the central member's step changes nothing, with one exception. A member that restarts or reconnects
+ * first receives what the central member sends in that step, and would otherwise miss it. The step may also be a
+ * write, which the central member sends to everyone.
  */
 function selectCentralAndItsReceivers(
   cluster: UntimedCluster,
@@ -203,7 +203,7 @@ function mayOldestResponseGoFirst(
 ): boolean {
   const { members, messages, budget } = state;
   const { node } = members[central]!;
-  // A higher term makes the hub step down, so it matters which responses it has handled by then.
+  // A higher term makes the central member step down, so it matters which responses it has handled by then.
   if (messages.some((response) => raisesTerm(response, node.term))) return false;
 
   // What a leader sends for a write depends on the responses that it has handled. A candidate can get a
@@ -215,7 +215,7 @@ function mayOldestResponseGoFirst(
   const mayFaultIntervene = budget.crashes + budget.restarts + budget.partitions + budget.heals > 0;
 
   if (node.isLeader) {
-    // A leader that stays in office, and has nothing left to commit, has an independent exchange with
+    // A leader that stays leader, and has nothing left to commit, has an independent exchange with
     // each follower. Steps of different exchanges commute.
     const staysLeader =
       !mayFaultIntervene && members.every((other) => other.node.term <= node.term);

@@ -35,7 +35,7 @@ import type { UntimedSteps } from "./steps.ts";
 export interface UntimedCluster {
   readonly memberRules: readonly RaftRules[];
   readonly steps: UntimedSteps;
-  readonly silenceLimit: number;
+  readonly tickLimit: number;
   /** Whether only a leader gets writes (writes.ts). */
   readonly omitsForwarding: boolean;
 }
@@ -44,13 +44,13 @@ export interface UntimedCluster {
  * Chooses the lowest limit at which a connected follower does not time out under a running leader, if
  * that is sound.
  */
-export function computeSilenceLimit(setup: ModelSetup, memberRules: readonly RaftRules[]): number {
+export function chooseTickLimit(setup: ModelSetup, memberRules: readonly RaftRules[]): number {
   const { loss, skew } = setup.searchConfig.network;
   const shortestTimeout = Math.min(...memberRules.map(({ electionTick }) => electionTick));
   const highestSoundLimit = Math.max(0, shortestTimeout - Math.max(1, 2 * Number(skew)));
   // A connected follower misses at most `loss` heartbeats in a row, so it never reaches a limit of `loss` + 1
   // while the network is empty. But it does reach it while the next heartbeat is in flight. That matters if
-  // a member restarts while it is cut off, because its tick advance can start a campaign at such a moment.
+  // a member restarts while it is partitioned, because its tick advance can start a campaign at such a moment.
   // The followers would seem to have lost their leases, and would elect it.
   const { restarts, heals } = setup.scenario.budgets;
   const defersAdvance = memberRules.some((rules) => countDeferredRestartTicks(rules) > 0);
@@ -68,7 +68,7 @@ export function listHandlingSteps(
   // Most messages have the same effect at every value of the timer.
   if (steps.length === 1) return steps;
   if (member.isLeaseExpired) return steps.filter((step) => step.isPossibleAfterLease);
-  if (member.silence === cluster.silenceLimit) return steps;
+  if (member.ticksSinceReset === cluster.tickLimit) return steps;
   return steps.filter((step) => step.isPossibleInLease);
 }
 

@@ -26,7 +26,7 @@ export interface UntimedMember {
   /** Whether the member may crash, restart or be isolated. */
   readonly isTarget: boolean;
   /** How often its leader has ticked since its timer was reset, up to a limit (silence.ts). */
-  readonly silence: number;
+  readonly ticksSinceReset: number;
   /** Whether it has taken a step that is possible only after its leader's lease has expired. */
   readonly isLeaseExpired: boolean;
   readonly advance: TickAdvance;
@@ -89,7 +89,7 @@ export const copyUntimedMember = (
   up: changes.up ?? member.up,
   isolated: changes.isolated ?? member.isolated,
   isTarget: member.isTarget,
-  silence: changes.silence ?? member.silence,
+  ticksSinceReset: changes.ticksSinceReset ?? member.ticksSinceReset,
   isLeaseExpired: changes.isLeaseExpired ?? member.isLeaseExpired,
   advance: changes.advance ?? member.advance,
 });

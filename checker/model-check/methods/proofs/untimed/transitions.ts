@@ -94,18 +94,18 @@ function addDeliveriesOf(
 }
 
 function listTicks(cluster: UntimedCluster, state: UntimedState, i: number): UntimedEdge[] {
-  const { node, silence, advance, isolated } = state.members[i]!;
+  const { node, ticksSinceReset, advance, isolated } = state.members[i]!;
   // A connected member gets its tick advance before its first tick.
   if (advance !== "none" && !isolated) return [];
   if (node.isLeader) return listLeaderTicks(cluster, state, i);
-  if (silence !== cluster.silenceLimit) return [];
+  if (ticksSinceReset !== cluster.tickLimit) return [];
   const timeouts = cluster.steps.list(node, "timeout");
   return timeouts.map((step) => applyStep(cluster, state, i, step, edgeLabelFlags.time));
 }
 
 function listLeaderTicks(cluster: UntimedCluster, state: UntimedState, i: number): UntimedEdge[] {
-  const { steps, silenceLimit } = cluster;
-  const { node, silence } = state.members[i]!;
+  const { steps, tickLimit } = cluster;
+  const { node, ticksSinceReset } = state.members[i]!;
   // The server reports on every unanswered snapshot before the next tick.
   const reports = listSnapshotStatusMessages(node.state).flatMap((report) =>
     steps.list(node, steps.interner.internMessage(report)),
@@ -114,12 +114,12 @@ function listLeaderTicks(cluster: UntimedCluster, state: UntimedState, i: number
 
   // The leader's tick counts for every member that follows it, including itself.
   const members = state.members.map((member) =>
-    member.node.lead === node.state.id && member.silence < silenceLimit
-      ? copyUntimedMember(member, { silence: member.silence + 1 })
+    member.node.lead === node.state.id && member.ticksSinceReset < tickLimit
+      ? copyUntimedMember(member, { ticksSinceReset: member.ticksSinceReset + 1 })
       : member,
   );
   const afterTick = { members, messages: [], budget: state.budget };
-  const quorumChecks = silence === silenceLimit ? steps.list(node, "quorumCheck") : [];
+  const quorumChecks = ticksSinceReset === tickLimit ? steps.list(node, "quorumCheck") : [];
   const ticks = [...steps.list(node, "heartbeat"), ...quorumChecks];
   return ticks.map((step) => applyStep(cluster, afterTick, i, step, edgeLabelFlags.time));
 }
@@ -142,14 +142,14 @@ function listAdvances(cluster: UntimedCluster, state: UntimedState, i: number): 
       "it does not cover a member that is elected before the tick advance after its restart",
     );
 
-  const silence = cluster.silenceLimit;
-  const advanced = updateMember(state, i, { advance: "none", silence });
+  const ticksSinceReset = cluster.tickLimit;
+  const advanced = updateMember(state, i, { advance: "none", ticksSinceReset });
   const timeouts = advance === "late" ? cluster.steps.list(node, "timeout") : [];
   const edges = [toPlainEdge(cluster, advanced)];
   for (const step of timeouts) {
     const { target, edgeLabels, resets } = applyStep(cluster, advanced, i, step);
     // The timeout has reset the timer, but the remaining ticks of the advance follow it.
-    edges.push({ target: updateMember(target, i, { silence }), edgeLabels, resets });
+    edges.push({ target: updateMember(target, i, { ticksSinceReset }), edgeLabels, resets });
   }
   return edges;
 }
@@ -210,7 +210,7 @@ function applyStep(
   edgeLabels = 0,
 ): UntimedEdge {
   const before = state.members[i]!;
-  const after = stepMember(before, step, cluster.silenceLimit);
+  const after = stepMember(before, step, cluster.tickLimit);
   const members = state.members.slice();
   members[i] = after;
 
@@ -237,17 +237,17 @@ function applyStep(
 }
 
 /** Returns a member after a step, and updates what is known about its timer and its lease. */
-function stepMember(before: UntimedMember, step: UntimedStep, silenceLimit: number): UntimedMember {
-  let silence = before.silence;
+function stepMember(before: UntimedMember, step: UntimedStep, tickLimit: number): UntimedMember {
+  let ticksSinceReset = before.ticksSinceReset;
   let isLeaseExpired = before.isLeaseExpired || !step.isPossibleInLease;
   if (step.resetsTimer) {
-    silence = 0;
+    ticksSinceReset = 0;
     isLeaseExpired = false;
   } else if (step.node.lead !== before.node.lead) {
     // What we knew about the timer was relative to the ticks of the old leader.
-    silence = silenceLimit;
+    ticksSinceReset = tickLimit;
     isLeaseExpired = false;
   }
   const { isolated, isTarget, advance } = before;
-  return { node: step.node, up: true, isolated, isTarget, silence, isLeaseExpired, advance };
+  return { node: step.node, up: true, isolated, isTarget, ticksSinceReset, isLeaseExpired, advance };
 }

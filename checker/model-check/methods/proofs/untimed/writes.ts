@@ -14,7 +14,7 @@
  * | `mayOmitForwarding` | Only leaders get writes                              |
  * | `isPreVoteFailing`  | No write comes during a pre-vote that is sure to fail |
  *
- * Both rely on the built-in rules and on an intact initial state, so they apply together or not at all.
+ * Both rely on the built-in rules and on a consistent initial state, so they apply together or not at all.
  */
 
 import { mayReceiveWrite } from "#model/cluster/apply-action.ts";
@@ -71,7 +71,7 @@ export function mayOmitForwarding(setup: ModelSetup, exact: ClusterTransitionSys
  * to the front, and keep the order within each kind. Every member then ends in the same state:
  *
  * - **A voter** is not changed by the request, so it takes the same steps for the writes. It also gives the
- *   same answer, as `refuses` explains.
+ *   same reply, as `refuses` explains.
  * - **The pre-candidate** gets only refusals. They cannot elect it, because it would have acted on a quorum of
  *   grants at once, so it sends nothing in return. They can end its campaign and raise its term as far as the
  *   leader's, but they change neither its log nor its commit index. If the leader sends it nothing, its steps
@@ -110,13 +110,13 @@ function isPreVoteFailing(
 /**
  * Tests whether a voter ignores or rejects a pre-vote, and will do the same after any appends of the leader.
  *
- * Its answer depends on its term, its vote, its leader, its log and its lease. If it follows the leader and
+ * Its reply depends on its term, its vote, its leader, its log and its lease. If it follows the leader and
  * has an entry of the leader's term, appends leave the first three alone, and only extend its log. A request
  * whose log is too old stays so. But an append also renews the lease, so a voter that rejects now might
- * ignore then. Its answer must therefore be the one that it gives during a lease.
+ * ignore then. Its reply must therefore be the one that it gives during a lease.
  *
  * All this also holds for a snapshot, and if the voter is the leader itself, or a pre-candidate of etcd 3.1
- * that has kept its leader. The answer does not depend on the voter's role.
+ * that has kept its leader. The reply does not depend on the voter's role.
  */
 function refuses(
   cluster: UntimedCluster,

@@ -91,7 +91,7 @@ export class LeaseDetector {
     // If the read is served more than once, the lowest index counts, as in
     // model/cluster/requests/reads.ts.
     const readStates = result.readStates?.filter((each) => each.context === context) ?? [];
-    const answer = minBy(readStates, ({ index }) => index);
-    return answer === undefined ? null : { contact: contact.id, index: answer.index };
+    const lowest = minBy(readStates, ({ index }) => index);
+    return lowest === undefined ? null : { contact: contact.id, index: lowest.index };
   }
 }

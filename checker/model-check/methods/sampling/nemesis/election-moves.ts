@@ -29,7 +29,7 @@ import { interrupt, request } from "./requests.ts";
  */
 const maxCampaigns = 3;
 
-/** The move "elect": some member becomes leader, and its first messages reach some of the others. */
+/** The operation "elect": some member becomes leader, and its first messages reach some of the others. */
 export function electSomeone(nemesis: ModelNemesis): void {
   const { random, rules, runner } = nemesis;
   const candidate = pickCandidate(nemesis);
@@ -118,7 +118,7 @@ function retryTransfer(nemesis: ModelNemesis, leader: NodeId, to: NodeId): void 
   nemesis.flush(isVote);
 }
 
-/** The move "contest": up to three members campaign at once, and their votes arrive in any order. */
+/** The operation "contest": up to three members campaign at once, and their votes arrive in any order. */
 export function contestElection(nemesis: ModelNemesis): void {
   const { random, network } = nemesis;
   const { members } = nemesis.rules;

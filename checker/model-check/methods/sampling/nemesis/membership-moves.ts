@@ -110,7 +110,7 @@ function changeOtherVoters(
 }
 
 /**
- * The move "divideJoint": a leader enters joint consensus, and only some of the new voters learn that this
+ * The operation "divideJoint": a leader enters joint consensus, and only some of the new voters learn that this
  * is committed. They and the other members then each try to elect a leader and commit. That is safe only
  * because the new voters also need a majority of the old ones (Raft §6).
  */

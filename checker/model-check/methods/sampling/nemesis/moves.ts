@@ -40,7 +40,7 @@ import { request } from "./requests.ts";
 
 export interface RandomExecution {
   readonly runner: ScheduleRunner;
-  /** The state after each move. */
+  /** The state after each operation. */
   readonly states: readonly ScheduleState[];
 }
 
@@ -68,10 +68,10 @@ export function* generateExecutions(
   }
 }
 
-/** Draws the number of moves in an execution from an initial state. */
+/** Draws the number of operations in an execution from an initial state. */
 export const drawMoveCount = (random: Random): number => 6 + random.drawInteger(20);
 
-/** Returns the state after each move. */
+/** Returns the state after each operation. */
 export function takeModelMoves(nemesis: ModelNemesis, count: number): ScheduleState[] {
   return Array.from({ length: count }, () => {
     takeMove(nemesis);
@@ -130,7 +130,7 @@ function requestAndDeliver(nemesis: ModelNemesis, operation: RequestMove, member
   exchangeWithFaults(nemesis, [member, ...pickGroup(nemesis, lead === noNode ? member : lead)]);
 }
 
-/** The move "deliverLate". It prefers the receiver of a rare message, and then a leader. */
+/** The operation "deliverLate". It prefers the receiver of a rare message, and then a leader. */
 function deliverOldMessages(nemesis: ModelNemesis): void {
   const { random, network, rules } = nemesis;
   const rare = random.chance(evenChancePercent) ? network.delayed.findLast(isRare) : undefined;

@@ -36,7 +36,7 @@ export type Observer = (nemesis: ModelNemesis) => void;
 export const maxDeliveries = 64;
 
 export class ModelNemesis {
-  /** Selects the election timeouts of the next actions (see `ScheduleAction.draw`). Each move sets it. */
+  /** Selects the election timeouts of the next actions (see `ScheduleAction.draw`). Each operation sets it. */
   draw = 0;
 
   #execution: ScheduleState;

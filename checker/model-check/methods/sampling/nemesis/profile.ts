@@ -18,7 +18,7 @@ import type { ModelSetup } from "#model/cluster/setup.ts";
 import { findModule } from "#model/cluster/variants/variant-modules.ts";
 import { allowsJointChanges } from "#model/raft/rules.ts";
 
-/** A move that begins with a fault, a request or a timeout at one member (see requests.ts). */
+/** An operation that begins with a fault, a request or a timeout at one member (see requests.ts). */
 export type RequestMove = Exclude<ClusterAction["kind"], ActionWithoutMove> | "timeout";
 
 /**
@@ -111,7 +111,7 @@ export function drawModelProfile(setup: ModelSetup, random: Random): ModelProfil
   };
 }
 
-/** Tests whether the scenario and the variant have what a move needs. */
+/** Tests whether the scenario and the variant have what an operation needs. */
 function isPossible(operation: Move, { variant, scenario }: ModelSetup): boolean {
   const { budgets, appliesLate } = scenario;
   switch (operation) {

@@ -46,7 +46,7 @@ import {
 
 type Fields = Partial<Omit<UntimedMember, "node">> & { node?: FixtureOverrides<NodeState> };
 
-/** By default, member 1 leads two others in term 5, and none can fail. The limit of silence is 1. */
+/** By default, member 1 leads two others in term 5, and none can fail. The tick limit is 1. */
 interface Situation {
   readonly first?: Fields;
   readonly second?: Fields;
@@ -266,10 +266,10 @@ test("a member restarts before a response if a write may then reach it", () => {
   expect(targets.some(({ budget }) => budget.restarts === 0)).toBe(true);
 });
 
-const describeMember = ({ node, up, isolated, silence, isLeaseExpired, advance }: UntimedMember) =>
+const describeMember = ({ node, up, isolated, ticksSinceReset, isLeaseExpired, advance }: UntimedMember) =>
   [
     up ? node.role : "down",
-    silence > 0 && "silent",
+    ticksSinceReset > 0 && "silent",
     isLeaseExpired && "expired",
     isolated && "isolated",
     advance !== "none" && advance,
@@ -291,7 +291,7 @@ const preVote = {
   messages: [buildMessage("MsgPreVote", { from: 3, to: 2, term: 6, logTerm: 5, index: 6 })],
   third: { node: { role: "preCandidate", lead: 0 } },
 } as const;
-const expired = { silence: 1, isLeaseExpired: true };
+const expired = { ticksSinceReset: 1, isLeaseExpired: true };
 
 const refusal = buildMessage("MsgPreVoteResp", { from: 2, to: 3, reject: true });
 
@@ -299,7 +299,7 @@ function mayLeaderGetWrite(fields: Situation): boolean {
   const situation = { ...preVote, ...fields, budget: { proposals: 1, ...fields.budget } };
   const created = createModel(situation);
   const { memberRules } = createReducedCluster(setup);
-  const cluster = { memberRules, steps: created.steps, silenceLimit: 1, omitsForwarding: true };
+  const cluster = { memberRules, steps: created.steps, tickLimit: 1, omitsForwarding: true };
   return mayPropose(cluster, buildState(situation, created), 0);
 }
 
@@ -310,7 +310,7 @@ specify("during a pre-vote, the leader gets a write", mayLeaderGetWrite, {
   },
   yes: {
     "the voter has granted it": { messages: [{ ...refusal, reject: false }] },
-    "the voter's lease may have ended": { second: { silence: 1 } },
+    "the voter's lease may have ended": { second: { ticksSinceReset: 1 } },
     "the voter rejects, but would ignore after an append": {
       second: { ...expired, node: { log: buildLog("4445555") } },
     },
@@ -352,9 +352,9 @@ specify("a member becomes", listFates, {
     },
     "the network empties after its lease": { ...preVote, third: { up: false }, second: expired },
   },
-  "follower silent, preCandidate silent": { "it is at the limit": { second: { silence: 1 } } },
+  "follower silent, preCandidate silent": { "it is at the limit": { second: { ticksSinceReset: 1 } } },
   "follower silent, follower silent expired": {
-    "its lease may have ended": { ...preVote, second: { silence: 1 } },
+    "its lease may have ended": { ...preVote, second: { ticksSinceReset: 1 } },
   },
   "follower silent expired": { "its lease has ended": { ...preVote, second: expired } },
   "follower, follower silent isolated": {
@@ -368,13 +368,13 @@ specify("a member becomes", listFates, {
   },
   "down silent, follower silent pending": {
     "it may restart": {
-      second: { up: false, isTarget: true, silence: 1, node: { lead: 0 } },
+      second: { up: false, isTarget: true, ticksSinceReset: 1, node: { lead: 0 } },
       budget: { restarts: 1 },
     },
   },
   "down silent isolated, follower silent isolated late": {
     "it may restart while it is cut off": {
-      second: { up: false, isolated: true, isTarget: true, silence: 1, node: { lead: 0 } },
+      second: { up: false, isolated: true, isTarget: true, ticksSinceReset: 1, node: { lead: 0 } },
       budget: { restarts: 1 },
     },
   },
@@ -382,7 +382,7 @@ specify("a member becomes", listFates, {
     "its advance waits for an empty network": { ...heartbeats, second: { advance: "pending" } },
   },
   "follower silent, follower silent pending": {
-    "its advance precedes its timeout": { second: { advance: "pending", silence: 1 } },
+    "its advance precedes its timeout": { second: { advance: "pending", ticksSinceReset: 1 } },
   },
   "follower late, follower silent, preCandidate silent": {
     "it keeps its leader in a late advance": {
@@ -395,7 +395,7 @@ specify("a member becomes", listFates, {
   "follower silent isolated late, preCandidate silent isolated late": {
     "it ticks while it is cut off": {
       isModule: true,
-      second: { advance: "late", isolated: true, silence: 1 },
+      second: { advance: "late", isolated: true, ticksSinceReset: 1 },
     },
   },
   "down silent, follower isolated late, follower pending": {
@@ -413,12 +413,12 @@ test.for([
   [{ loss: 9, skew: 2 }, 9, 5],
   [{ loss: 0, skew: 2 }, 3, 0],
 ] as const)(
-  "with %j and a timeout of %i, the limit of silence is %i",
+  "with %j and a timeout of %i, the tick limit is %i",
   ([network, electionTick, limit]) => {
     const { model } = createUntimedModel(
       buildSmallSetup([{ role: "leader" }, {}, { lead: 0 }], { network, electionTick }),
     );
-    expect(model.initial.members.map(({ silence }) => silence)).toEqual([0, 0, limit]);
+    expect(model.initial.members.map(({ ticksSinceReset }) => ticksSinceReset)).toEqual([0, 0, limit]);
   },
 );
 
@@ -466,9 +466,9 @@ test.for([
   );
 });
 
-test("the member with the shortest timeout sets the limit of silence", () => {
+test("the member with the shortest timeout sets the tick limit", () => {
   const mixed = buildSmallSetup([{}, {}], { memberOverrides: { 2: { electionTick: 2 } } });
-  expect(createUntimedModel(mixed).model.initial.members[0]!.silence).toBe(0);
+  expect(createUntimedModel(mixed).model.initial.members[0]!.ticksSinceReset).toBe(0);
 });
 
 type Timers = [
@@ -610,11 +610,11 @@ specify(
     },
     "an election timer that keeps running after it expires": {
       "at a timeout": {
-        second: { silence: 1 },
+        second: { ticksSinceReset: 1 },
         edit: ["follower tick", ({ before }) => ({ electionElapsed: before.electionElapsed + 1 })],
       },
       "at a quorum check": {
-        first: { silence: 1 },
+        first: { ticksSinceReset: 1 },
         edit: ["leader tick", ({ before }) => ({ electionElapsed: before.electionElapsed + 1 })],
       },
     },
@@ -662,7 +662,7 @@ test("states share a number only if they are equal up to a renaming", () => {
     { isolated: true },
     { isTarget: true },
     { isLeaseExpired: true },
-    { silence: 1 },
+    { ticksSinceReset: 1 },
     { advance: "pending" },
     { advance: "late" },
     ...nodes.map((node) => ({ node })),
