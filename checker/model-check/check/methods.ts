@@ -57,7 +57,7 @@ import {
 import { roundSearch } from "#checker/model-check/methods/sampling/round-search.ts";
 import {
   randomSearch,
-  usualSafetySteps,
+  defaultSafetySteps,
 } from "#checker/model-check/methods/sampling/safety-sample.ts";
 import type {
   AnyNetworkScope,
@@ -325,7 +325,7 @@ const sampleBeforeProof: Method<ClusterInvariant, AnyNetworkScope> = {
   ...randomSearch,
   run: ({ scope, ...problem }, limits) =>
     randomSearch.run(
-      { ...problem, scope: { ...scope, effort: 15_000 / usualSafetySteps } },
+      { ...problem, scope: { ...scope, effort: 15_000 / defaultSafetySteps } },
       limits,
     ),
 };

@@ -122,13 +122,19 @@ function findTrapForOtherGoal(trace: Trace, variant: RaftVariant, property: Prop
  * Reports that the violation did not occur. If the same actions now violate another property, the
  * finding gets that trace.
  */
-function reportNotReproduced(original: Trace, followed: FollowedTrace, property: Property): Finding {
+function reportNotReproduced(
+  original: Trace,
+  followed: FollowedTrace,
+  property: Property,
+): Finding {
   const notReproduced = leaveUndecided(property, { kind: "otherActions" });
   const others = findOtherViolations(followed, original.claim);
   // Prefer a violation after the initial state. One in the initial state may be ignored, and must not
   // hide a later one.
   const other = others.find(({ claim }) => claim.step !== 0) ?? others[0];
-  return other === undefined ? notReproduced : { ...notReproduced, trace: recordUpToClaim(followed, other) };
+  return other === undefined
+    ? notReproduced
+    : { ...notReproduced, trace: recordUpToClaim(followed, other) };
 }
 
 function recordUpToClaim(followed: FollowedTrace, found: ClaimWithReason): Trace {

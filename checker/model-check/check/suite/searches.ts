@@ -18,8 +18,8 @@ import {
   countHopsToEndSplitVote,
 } from "#checker/model-check/methods/proofs/any-state/applicability.ts";
 import { minStableElectionTick } from "#checker/model-check/methods/recovery/livelocks.ts";
-import { usualRecoverySteps } from "#checker/model-check/methods/recovery/trap-search.ts";
-import { usualSafetySteps } from "#checker/model-check/methods/sampling/safety-sample.ts";
+import { defaultRecoverySteps } from "#checker/model-check/methods/recovery/trap-search.ts";
+import { defaultSafetySteps } from "#checker/model-check/methods/sampling/safety-sample.ts";
 import type { SampleScope, Sampling } from "#checker/model-check/methods/scopes.ts";
 import {
   modelOptionNames,
@@ -373,7 +373,7 @@ export const randomFaults =
       const budgets = { ...setup.scenario.budgets, powerLosses: 1 };
       setup = { ...setup, scenario: { ...setup.scenario, budgets } };
     }
-    const scope = createSampleScope(request, sample, usualSafetySteps);
+    const scope = createSampleScope(request, sample, defaultSafetySteps);
     return [
       { name: nameSample(`random-faults/${sample.stream}`, "under random faults"), scope, setup },
     ];
@@ -401,7 +401,7 @@ export const faultsThenRecovery =
   (sample: Sample): SearchLister =>
   (request) => {
     const scope = {
-      ...createSampleScope(request, sample, usualRecoverySteps),
+      ...createSampleScope(request, sample, defaultRecoverySteps),
       stopsFaults: true,
     } as const;
     return [

@@ -109,7 +109,9 @@ export async function compareWithBase(
   if (worst === undefined) return outcome;
   const { benchmarkCase, measure, pairs } = worst;
   const worsePairs = pairs.filter((pair) => subtract(pair, measure) > 0);
-  const medianPair = sortBy(worsePairs, [(pair) => subtract(pair, measure)])[worsePairs.length >> 1]!;
+  const medianPair = sortBy(worsePairs, [(pair) => subtract(pair, measure)])[
+    worsePairs.length >> 1
+  ]!;
   const run = recordMeasuredRun(
     createRecorder(benchmarkCase),
     benchmarkCase,

@@ -49,7 +49,8 @@ export function measure(run: PairedRun, target: NodeId | null): Measurements {
 
   const hasRecovered = () => ticks >= minTimeouts * electionTick && healthyTicks >= electionTick;
   for (; ticks < maxWaitInTimeouts * electionTick && !hasRecovered(); ticks += 1) {
-    if (early === undefined && run.listLeaders().length > 0) early = measureReadAndWrite(run, start);
+    if (early === undefined && run.listLeaders().length > 0)
+      early = measureReadAndWrite(run, start);
     run.wait(0.5);
     healthyTicks = isCaughtUp(run, logEnds) ? healthyTicks + 1 : 0;
     if (healthyTicks === 0) laggingTicks += 1;
@@ -76,7 +77,9 @@ export function measure(run: PairedRun, target: NodeId | null): Measurements {
 }
 
 const measureReadAndWrite = (run: PairedRun, start: number) => ({
-  read: run.protocol.omitsReads ? { value: 0, run } : measureRequest(run.copy(), start, createReader),
+  read: run.variant.omitsReads
+    ? { value: 0, run }
+    : measureRequest(run.copy(), start, createReader),
   write: measureRequest(run.copy(), start, createWriter),
 });
 

@@ -54,11 +54,11 @@ export class PairedRun extends TimedRun<MemberStep> {
   #sentSinceTick = 0;
 
   constructor(
-    readonly protocol: ComparedVariant,
+    readonly variant: ComparedVariant,
     readonly seed: number,
     members: readonly Member[],
   ) {
-    super(protocol.cluster.rules, members);
+    super(variant.cluster.rules, members);
   }
 
   copy(seed = this.seed): PairedRun {
@@ -77,7 +77,7 @@ export class PairedRun extends TimedRun<MemberStep> {
   }
 
   #continueAt(now: number, seed: number): PairedRun {
-    const copy = new PairedRun(this.protocol, seed, this.members);
+    const copy = new PairedRun(this.variant, seed, this.members);
     copy.continueFrom(this, now - this.now);
     copy.recorded = this.recorded?.slice() ?? null;
     return copy;
@@ -108,7 +108,7 @@ export class PairedRun extends TimedRun<MemberStep> {
   protected override apply(action: MemberAction): MemberStep | null {
     const { member, kind } = action;
     const draw = combineHash(combineHash(this.seed, member), this.now * 1024);
-    const step = this.protocol.cluster.apply(
+    const step = this.variant.cluster.apply(
       this.members[member - 1]!,
       action,
       drawTimeouts(draw, this.rules),
@@ -133,7 +133,7 @@ export class PairedRun extends TimedRun<MemberStep> {
   protected override drawLatency(from: NodeId, to: NodeId): number | null {
     this.#sentSinceTick += 1;
     if (this.#sentSinceTick > maxMessagesBetweenTicks) return null;
-    return this.protocol.latency * (0.5 + this.random(from, to));
+    return this.variant.latency * (0.5 + this.random(from, to));
   }
 
   protected override drawTickOffset(member: NodeId): number {

@@ -31,7 +31,7 @@ import { searchWithFastSteps, type VariantSteps } from "#checker/core/variant-st
 import { Random } from "#checker/core/random.ts";
 import { FailureCollector } from "#checker/model-check/methods/sampling/failure-collector.ts";
 import { ScheduleRunner } from "#checker/model-check/methods/sampling/runner.ts";
-import { explainIncompleteSample } from "#checker/model-check/methods/sampling/safety-sample.ts";
+import { explainIncompleteRandomSearch } from "#checker/model-check/methods/sampling/safety-sample.ts";
 import type { ScheduleState } from "#checker/model-check/methods/sampling/schedule.ts";
 import type { SamplingOptions } from "#checker/model-check/methods/sampling/starts.ts";
 import { StepWatcher } from "#checker/model-check/methods/sampling/step-watcher.ts";
@@ -43,9 +43,9 @@ import { timeoutsPerAttempt } from "./attempt.ts";
 import { RandomRun } from "./random-run.ts";
 import {
   prolongAttempt,
-  recordLuckyRecovery,
+  recordUnlikelyRecovery,
   recordSuspicion,
-  searchWayOutOf,
+  searchRecoveryPath,
   shrinkAndRecord,
   type Suspect,
 } from "./suspects.ts";
@@ -99,7 +99,7 @@ async function examineRun(
   }
 
   const stopReason = limits.findStopReason();
-  const incomplete = explainIncompleteSample(stopReason, failures.hasViolation);
+  const incomplete = explainIncompleteRandomSearch(stopReason, failures.hasViolation);
   const { steps: states, differingSteps, panic } = watcher;
   const comparison = steps.base && { differingSteps };
   return {
@@ -132,7 +132,8 @@ async function runUntilCaughtUp(run: RandomRun, poll: () => Promise<unknown>): P
     if (hasCaughtUp()) return "caughtUp";
 
     const known = positions.size;
-    for (const position of listPositions(laggingFollower, before, run.execution)) positions.add(position);
+    for (const position of listPositions(laggingFollower, before, run.execution))
+      positions.add(position);
     if (positions.size > known) lastProgress = { execution: run.execution, timeouts };
     if (timeouts - lastProgress.timeouts >= timeoutsPerAttempt) {
       run.execution = lastProgress.execution;
@@ -180,10 +181,10 @@ async function examineSuspect(
   if (recoveredBy === "time" || recoveredBy === "stopped")
     return leaveUndecided(
       eventuallyRecovers,
-      explainIncompleteSample(limits.findStopReason(), false),
+      explainIncompleteRandomSearch(limits.findStopReason(), false),
     );
-  if (recoveredBy === "luck" || searchWayOutOf(suspect.run, goal).outcome === "wayOut")
-    return await recordLuckyRecovery(suspect, options, steps, limits);
+  if (recoveredBy === "luck" || searchRecoveryPath(suspect.run, goal).outcome === "wayOut")
+    return await recordUnlikelyRecovery(suspect, options, steps, limits);
 
   // We found no recovery path. Even if the search was too large, it may succeed once shrinking has
   // shortened the timeouts.

@@ -50,7 +50,10 @@ export async function shrinkStart(
   // Shrinking turns "down" into "up". A third running member would make the counterexample longer, so
   // we reject that.
   const maxRunning = Math.max(2, countRunning(failing));
-  for (const { value } of arbitraryStart(minMembers, maxMembers, "any").shrink(failing, undefined)) {
+  for (const { value } of arbitraryStart(minMembers, maxMembers, "any").shrink(
+    failing,
+    undefined,
+  )) {
     if (countRunning(value) <= maxRunning && (await fails(value))) return shrinkStart(value, fails);
   }
   return failing;

@@ -71,7 +71,9 @@ export class LeaderWatch {
     const step = watchDifferences(this.steps, () => (this.differingSteps += 1));
     const countingRunner = new ScheduleRunner(runner.start, step, runner.properties);
     const run = new RandomRun(countingRunner, new Random(this.#watchedClusters), execution, down);
-    const keepsLosingLeader = watchedPeriods.every((timeouts) => run.countLostLeaders(timeouts) > 0);
+    const keepsLosingLeader = watchedPeriods.every(
+      (timeouts) => run.countLostLeaders(timeouts) > 0,
+    );
 
     if (run.execution.violated !== null) return run;
     if (keepsLosingLeader) await this.#searchForLivelock(recovered);

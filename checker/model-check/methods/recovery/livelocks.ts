@@ -14,7 +14,7 @@ import { isViolated, leaveUndecided } from "#checker/core/findings/finding.ts";
 import { ofKind, type Method } from "#checker/core/findings/method.ts";
 import type { ClusterInvariant } from "#checker/core/properties/invariants.ts";
 import type { ProgressProperty } from "#checker/core/properties/progress-properties.ts";
-import { explainIncompleteSample } from "#checker/model-check/methods/sampling/safety-sample.ts";
+import { explainIncompleteRandomSearch } from "#checker/model-check/methods/sampling/safety-sample.ts";
 import type { StartsScope } from "#checker/model-check/methods/scopes.ts";
 import { StartChecker } from "./start-checker.ts";
 
@@ -43,7 +43,7 @@ export const defineStartSearch = (
     // A client's write may also have violated an invariant that was not asked for.
     const reported = uniq([...properties, ...found.map(({ property }) => property)]);
     const stopReason = limits.findStopReason();
-    const incomplete = explainIncompleteSample(stopReason, found.some(isViolated));
+    const incomplete = explainIncompleteRandomSearch(stopReason, found.some(isViolated));
     const findings = reported.map(
       (property) =>
         found.find((each) => each.property === property) ?? leaveUndecided(property, incomplete),

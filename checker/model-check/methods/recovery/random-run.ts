@@ -57,7 +57,7 @@ export class RandomRun {
    * If set, this member always gets the shortest election timeout and all others the longest, which
    * helps it to win.
    */
-  luckyMember: NodeId | undefined;
+  favoredMember: NodeId | undefined;
 
   /**
    * @param execution - The execution so far. Each step replaces it with a longer one.
@@ -203,9 +203,9 @@ export class RandomRun {
   }
 
   #withBiasedTimeouts(action: ScheduleAction): ScheduleAction {
-    if (this.luckyMember === undefined) return action;
+    if (this.favoredMember === undefined) return action;
     const longest = this.runner.rules.electionTick ** maxDraws - 1;
-    return { ...action, draw: action.member === this.luckyMember ? 0 : longest };
+    return { ...action, draw: action.member === this.favoredMember ? 0 : longest };
   }
 
   /** Updates the progress of the submitted writes after a step, until one of them is committed. */

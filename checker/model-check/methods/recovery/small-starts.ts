@@ -147,7 +147,7 @@ export const countRunning = ({ members }: SmallStart): number =>
 export const startsRunning = ({ condition }: StartMember): boolean => condition !== "down";
 
 /** Tests whether a joint change adds a member from outside the cluster. */
-export const isJointNewcomer = ({ jointEffect }: StartMember): boolean =>
+export const isAddedByJointChange = ({ jointEffect }: StartMember): boolean =>
   jointEffect === "joinAsVoter" || jointEffect === "joinAsLearner";
 
 /** Tests whether a member is a voter after a joint change. */

@@ -132,7 +132,11 @@ export class StartChecker {
   toSetup(start: SmallStart): ModelSetup {
     const { variant, scenario } = this.request;
     const upgradeTiming = variant.rollout && ({ upgrades: "atAnyTime" } as const);
-    return { variant, scenario: { ...toScenario(start, scenario), ...upgradeTiming }, searchConfig };
+    return {
+      variant,
+      scenario: { ...toScenario(start, scenario), ...upgradeTiming },
+      searchConfig,
+    };
   }
 
   /** Returns a cache key, which is equal for any two descriptions of the same cluster. */

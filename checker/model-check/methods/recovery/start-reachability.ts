@@ -16,7 +16,7 @@ import {
   hasCommittedChange,
   isVoterAfterJoint,
   startsRunning,
-  isJointNewcomer,
+  isAddedByJointChange,
   listVoterSets,
   type SmallStart,
   type StartMember,
@@ -110,7 +110,7 @@ function isChangePossible(start: SmallStart): boolean {
 
 /** Applies the rules for "join" and "remove" above to one member of a joint change. */
 function isJointEffectPossible(member: StartMember, start: SmallStart): boolean {
-  if (isJointNewcomer(member)) {
+  if (isAddedByJointChange(member)) {
     const isAdditionPending = start.change === "enterJoint" && start.isPending;
     return member.wasNonVoter && !isAdditionPending;
   }

@@ -20,7 +20,7 @@ import {
   isJoint,
   isVoterAfterJoint,
   startsRunning,
-  isJointNewcomer,
+  isAddedByJointChange,
   type SmallStart,
   type StartMember,
 } from "./small-starts.ts";
@@ -54,7 +54,7 @@ export function toScenario(start: SmallStart, { tickMs, electionTick }: Scenario
   const newMembers = ids.filter((_, i) =>
     start.change === "join"
       ? i === findSubject(start)
-      : isJoint(start) && isJointNewcomer(members[i]!),
+      : isJoint(start) && isAddedByJointChange(members[i]!),
   );
   const cluster = members.map((_, i) => describeMember(start, i));
   return {

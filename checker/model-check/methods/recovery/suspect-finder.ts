@@ -14,8 +14,8 @@ import { Random, lowChancePercent, evenChancePercent } from "#checker/core/rando
 import type { ExecutionSource } from "#checker/model-check/methods/sampling/execution-source.ts";
 import type { FailureCollector } from "#checker/model-check/methods/sampling/failure-collector.ts";
 import {
-  drawMoveCount,
-  takeModelMoves,
+  pickOperationCount,
+  runRandomOperations,
   type RandomExecution,
 } from "#checker/model-check/methods/sampling/nemesis/moves.ts";
 import type { ScheduleRunner } from "#checker/model-check/methods/sampling/runner.ts";
@@ -36,7 +36,7 @@ import { RandomRun } from "./random-run.ts";
 import { RarityFilter, resendsCommittedEntries } from "./rare-states.ts";
 import { isReadyForTransfer, type Suspect } from "./suspects.ts";
 
-const maxMovesAfterResuming = 3;
+const maxOperationsAfterResuming = 3;
 
 export class SuspectFinder {
   /** The random numbers for the attempts. The executions with faults use those of `source`. */
@@ -83,10 +83,15 @@ export class SuspectFinder {
 
     const { random, unusualStates } = source;
     const resumes = unusualStates.size > 0 && random.chance(evenChancePercent);
-    const nemesis = resumes ? source.resume(unusualStates) : source.beginAnew();
+    const nemesis = resumes ? source.resume(unusualStates) : source.beginExecution();
     const first = nemesis.execution;
-    const moves = resumes ? random.drawInteger(maxMovesAfterResuming + 1) : drawMoveCount(random);
-    return { runner: nemesis.runner, states: [first, ...takeModelMoves(nemesis, moves)] };
+    const operationCount = resumes
+      ? random.drawInteger(maxOperationsAfterResuming + 1)
+      : pickOperationCount(random);
+    return {
+      runner: nemesis.runner,
+      states: [first, ...runRandomOperations(nemesis, operationCount)],
+    };
   }
 
   /** Attempts to recover. If that succeeds, it sometimes injects another fault and attempts again. */

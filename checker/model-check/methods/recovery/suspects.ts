@@ -59,8 +59,10 @@ export const estimateStates = ({ run: { runner, down } }: Suspect): number =>
   (2 * runner.rules.electionTick) ** (runner.rules.members.length - down.length);
 
 /** Searches exhaustively for a path to `goal` from the end of an execution. */
-export const searchWayOutOf = ({ runner, execution, down }: FailingExecution, goal: RecoveryGoal) =>
-  searchWayOut(runner.start.setup, listMembers(execution, down), goal);
+export const searchRecoveryPath = (
+  { runner, execution, down }: FailingExecution,
+  goal: RecoveryGoal,
+) => searchWayOut(runner.start.setup, listMembers(execution, down), goal);
 
 /**
  * What it took to reach a goal: more "time", or timeouts that favor one member ("luck"). "none" means
@@ -82,15 +84,15 @@ export function prolongAttempt(
   limits: Limits,
 ): RecoveredBy {
   const runner = new ScheduleRunner(run.runner.start, steps.unchecked, []);
-  for (const luckyMember of [undefined, ...run.listRunning().map(({ id }) => id)]) {
+  for (const favoredMember of [undefined, ...run.listRunning().map(({ id }) => id)]) {
     const longer = new RandomRun(runner, run.random, run.execution, run.down);
-    longer.luckyMember = luckyMember;
-    const maxTimeouts = luckyMember === undefined ? maxExtraTimeouts : maxBiasedTimeouts;
+    longer.favoredMember = favoredMember;
+    const maxTimeouts = favoredMember === undefined ? maxExtraTimeouts : maxBiasedTimeouts;
     for (let timeouts = 0; timeouts < maxTimeouts; timeouts += timeoutsPerAttempt) {
       if (limits.isReached()) return "stopped";
       longer.execution = abandonReads(longer.execution);
       if (attemptRecovery(longer, [goal]) === null)
-        return luckyMember === undefined ? "time" : "luck";
+        return favoredMember === undefined ? "time" : "luck";
     }
   }
   return "none";
@@ -133,7 +135,7 @@ export async function shrinkAndRecord(
   // start again and search every candidate exhaustively.
   const seemsStuck = (failure: FailingExecution): boolean => failsAgain(failure, goal, run.random);
   const isStuck = (failure: FailingExecution): boolean =>
-    seemsStuck(failure) && searchWayOutOf(failure, goal).outcome === "trap";
+    seemsStuck(failure) && searchRecoveryPath(failure, goal).outcome === "trap";
   for (const stillFails of [seemsStuck, isStuck]) {
     const shrunk = await shrinkFailure(original, options, stillFails, limits);
     const timeouts = shrunk.execution.nodes.map(({ timeout }) => timeout);
@@ -160,7 +162,13 @@ export async function recordSuspicion(
   variantSteps: VariantSteps,
   limits: Limits,
 ): Promise<Finding> {
-  const { doubt, trace } = await recordPathToSuspect(suspect, ["none"], options, variantSteps, limits);
+  const { doubt, trace } = await recordPathToSuspect(
+    suspect,
+    ["none"],
+    options,
+    variantSteps,
+    limits,
+  );
   return { ...leaveUndecided(eventuallyRecovers, doubt), trace };
 }
 
@@ -169,13 +177,19 @@ export async function recordSuspicion(
  * the finding allows a PASS. Its note and its trace let the user judge whether so long an outage
  * matters.
  */
-export async function recordLuckyRecovery(
+export async function recordUnlikelyRecovery(
   suspect: Suspect,
   options: SamplingOptions,
   variantSteps: VariantSteps,
   limits: Limits,
 ): Promise<Finding> {
-  const { trace } = await recordPathToSuspect(suspect, ["luck", "none"], options, variantSteps, limits);
+  const { trace } = await recordPathToSuspect(
+    suspect,
+    ["luck", "none"],
+    options,
+    variantSteps,
+    limits,
+  );
   const note = `a random run was stuck for ${maxExtraTimeouts} timeouts, and only a rare choice of timeouts freed it`;
   return { ...leaveUndecided(eventuallyRecovers, { kind: "sampled" }), notes: [note], trace };
 }

@@ -40,8 +40,8 @@ import {
   type RecordedViolation,
 } from "#checker/model-check/methods/sampling/failure-collector.ts";
 import {
-  explainIncompleteSample,
-  listSampledFindings,
+  explainIncompleteRandomSearch,
+  listRandomSearchFindings,
 } from "#checker/model-check/methods/sampling/safety-sample.ts";
 import type { SampleScope } from "#checker/model-check/methods/scopes.ts";
 import { loadVariantSteps } from "#checker/model-check/modules/loading/load.ts";
@@ -50,9 +50,9 @@ import { SuspectFinder } from "./suspect-finder.ts";
 import {
   estimateStates,
   prolongAttempt,
-  recordLuckyRecovery,
+  recordUnlikelyRecovery,
   recordSuspicion,
-  searchWayOutOf,
+  searchRecoveryPath,
   shrinkAndRecord,
   type Suspect,
 } from "./suspects.ts";
@@ -63,7 +63,7 @@ const batches = 6;
 // These are for an effort of 1. The cost of a search is in the units of `searchWayOut`.
 const stepsPerBatch = 50_000;
 const searchCostPerBatch = 10_000;
-export const usualRecoverySteps = batches * stepsPerBatch;
+export const defaultRecoverySteps = batches * stepsPerBatch;
 
 type SampledProperty = RecoveryProperty | ProgressProperty | ClusterInvariant;
 
@@ -112,7 +112,7 @@ class TrapSearch {
     const shortest = Math.min(...scope.electionTicks);
     const electionTicks = scope.electionTicks.flatMap((ticks) => [ticks, shortest]);
     const invariants = selectProperties(problem, "safety", "reads", "user");
-    const maxSteps = usualRecoverySteps * scope.effort;
+    const maxSteps = defaultRecoverySteps * scope.effort;
     const request = { ...scope, electionTicks, setup, steps, properties: invariants, maxSteps };
 
     this.#failures = new FailureCollector(request);
@@ -166,7 +166,7 @@ class TrapSearch {
 
     for (const suspect of sortBy(suspects, [estimateStates])) {
       if (this.#searchCredit <= 0 || this.#hasCounterexample() || this.limits.isReached()) break;
-      const { outcome, cost } = searchWayOutOf(suspect.run, suspect.goal);
+      const { outcome, cost } = searchRecoveryPath(suspect.run, suspect.goal);
       this.#searchCredit -= cost;
       if (outcome === "wayOut") this.#undecided.delete(suspect);
       if (outcome === "trap") {
@@ -206,17 +206,17 @@ class TrapSearch {
       this.#stopReason = await this.limits.poll();
     }
     if (!slowSuspect || this.#isOver()) return null;
-    return recordLuckyRecovery(slowSuspect, { ...scope, setup }, this.variantSteps, this.limits);
+    return recordUnlikelyRecovery(slowSuspect, { ...scope, setup }, this.variantSteps, this.limits);
   }
 
   #listFindings(violation: RecordedViolation): Finding[] {
-    const incomplete = explainIncompleteSample(this.#stopReason, this.#hasCounterexample());
+    const incomplete = explainIncompleteRandomSearch(this.#stopReason, this.#hasCounterexample());
     const found = [this.#recovery, this.#leaderWatch?.finding];
     const progress = selectProperties(this.problem, "recovery", "progress").map(
       (property) =>
         found.find((each) => each?.property === property) ?? leaveUndecided(property, incomplete),
     );
-    return [...progress, ...listSampledFindings(this.#source, violation, incomplete)];
+    return [...progress, ...listRandomSearchFindings(this.#source, violation, incomplete)];
   }
 
   #summarize(): MethodOutcome["searches"][number] {

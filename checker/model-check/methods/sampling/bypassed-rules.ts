@@ -25,7 +25,7 @@ import { hasLease, type RaftRules } from "#model/raft/rules.ts";
 import { ExecutionSource } from "./execution-source.ts";
 import { FailureCollector } from "./failure-collector.ts";
 import { runGuidedExecution } from "./guided-execution.ts";
-import { usualSafetySteps } from "./safety-sample.ts";
+import { defaultSafetySteps } from "./safety-sample.ts";
 
 type RuleName = keyof typeof passingByRule;
 
@@ -58,7 +58,7 @@ export function listRulesOfStep({ rules, replacedRules = {} }: RaftVariant): Rul
 export function findBypassedRule(setup: ModelSetup, scope: SampleScope): RuleName | undefined {
   const steps = loadVariantSteps(setup.variant);
   const probe = new RuleProbe(setup.variant, steps);
-  const maxSteps = usualSafetySteps * scope.effort;
+  const maxSteps = defaultSafetySteps * scope.effort;
   const request = { ...scope, setup, properties: [], maxSteps };
   const source = new ExecutionSource(
     { ...request, steps: { ...steps, unchecked: probe.step } },

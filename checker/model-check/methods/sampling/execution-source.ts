@@ -39,7 +39,7 @@ export class ExecutionSource {
   readonly random: Random;
   /** Sees and counts every step of every execution. */
   readonly watcher: StepWatcher;
-  readonly nearMisses: SavedStates;
+  readonly riskyStates: SavedStates;
 
   /**
    * One runner for each initial state. This field and `unusualStates` are replaced when the load
@@ -59,14 +59,14 @@ export class ExecutionSource {
   ) {
     this.random = new Random(request.seed);
     this.watcher = new StepWatcher(request.steps);
-    this.nearMisses = new SavedStates(this.random);
+    this.riskyStates = new SavedStates(this.random);
     this.unusualStates = new SavedStates(this.random);
     this.runners = this.#createRunners();
     this.#contractSampler = new ContractSampler(request.steps, failures.undecided);
   }
 
   /** Begins an execution in a random initial state. */
-  beginAnew(): ModelNemesis {
+  beginExecution(): ModelNemesis {
     this.watcher.forgetUnusualSteps();
     const nemesis = new ModelNemesis(this.runners.pick(), this.random, this.observeAndSave);
     nemesis.upgradeSome();
@@ -106,10 +106,10 @@ export class ExecutionSource {
   /** Like {@link observe}, but first saves the state if the action was interesting. */
   readonly observeAndSave: Observer = (nemesis) => {
     if (nemesis.execution.violated === null) {
-      const { difference, rarity, isRisky } = this.watcher;
+      const { difference, rarity, mayBreakAuxiliaryInvariant: isRisky } = this.watcher;
       if (difference !== null) this.unusualStates.addDifference(nemesis, difference);
       else if (rarity !== null) this.unusualStates.add(nemesis, rarity);
-      if (isRisky) this.saveIfNearMiss(nemesis);
+      if (isRisky) this.saveIfRisky(nemesis);
     }
     this.observe(nemesis);
   };
@@ -121,10 +121,10 @@ export class ExecutionSource {
   }
 
   /** Saves the current state if it breaks an auxiliary invariant. */
-  saveIfNearMiss(nemesis: ModelNemesis): void {
+  saveIfRisky(nemesis: ModelNemesis): void {
     const broken = listBrokenInvariants(nemesis);
     if (broken.length > 0)
-      this.nearMisses.add(nemesis, broken.join(), findMostCommitted(nemesis.execution.nodes));
+      this.riskyStates.add(nemesis, broken.join(), findMostCommitted(nemesis.execution.nodes));
   }
 
   #createRunners(): RunnerPool {

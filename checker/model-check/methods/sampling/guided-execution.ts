@@ -20,37 +20,39 @@ import type { ExecutionSource } from "./execution-source.ts";
 import { exchangeWithFaults } from "./nemesis/deliveries.ts";
 import { commitWithout } from "./nemesis/election-moves.ts";
 import { pickGroup } from "./nemesis/groups.ts";
-import { drawMoveCount, takeMove } from "./nemesis/moves.ts";
+import { pickOperationCount, runRandomOperation } from "./nemesis/moves.ts";
 import type { ModelNemesis } from "./nemesis/nemesis.ts";
 import { isRare } from "./nemesis/network.ts";
 import { deliverAndFollowUp, tryElections, tryMinorityRead, tryStaleRead } from "./trials.ts";
 
-const maxMovesAfterResuming = 7;
+const maxOperationsAfterResuming = 7;
 
 /** The most old messages that are tried before each operation. */
 const maxLateTrials = 3;
 
 /** Returns the first trial that violates an invariant, or else the execution itself. */
 export function runGuidedExecution(source: ExecutionSource): ModelNemesis {
-  const { random, nearMisses, unusualStates } = source;
+  const { random, riskyStates, unusualStates } = source;
   const saved =
-    nearMisses.size > 0 && random.chance(evenChancePercent) ? nearMisses : unusualStates;
+    riskyStates.size > 0 && random.chance(evenChancePercent) ? riskyStates : unusualStates;
   const resumes = saved.size > 0 && random.chance(highChancePercent);
-  const nemesis = resumes ? source.resume(saved) : source.beginAnew();
+  const nemesis = resumes ? source.resume(saved) : source.beginExecution();
 
   const violating = tryElections(nemesis, source.observe);
   if (violating !== null) return violating;
-  finishInterruptedMove(nemesis);
+  finishInterruptedOperation(nemesis);
 
-  const moves = resumes ? 1 + random.drawInteger(maxMovesAfterResuming) : drawMoveCount(random);
-  return takeMovesWithTrials(source, nemesis, moves);
+  const operationCount = resumes
+    ? 1 + random.drawInteger(maxOperationsAfterResuming)
+    : pickOperationCount(random);
+  return runOperationsWithTrials(source, nemesis, operationCount);
 }
 
 /**
  * A state is saved in the middle of an operation, right after the interesting action. This decides at
  * random what happens to the messages that were still pending then.
  */
-function finishInterruptedMove(nemesis: ModelNemesis): void {
+function finishInterruptedOperation(nemesis: ModelNemesis): void {
   const { random, network, execution } = nemesis;
   const last = execution.lastTaken?.action;
   if (last === undefined) return;
@@ -67,24 +69,24 @@ function finishInterruptedMove(nemesis: ModelNemesis): void {
   }
 }
 
-function takeMovesWithTrials(
+function runOperationsWithTrials(
   source: ExecutionSource,
   nemesis: ModelNemesis,
-  moves: number,
+  operationCount: number,
 ): ModelNemesis {
   for (let taken = 0; nemesis.execution.violated === null; taken += 1) {
     // These trials examine every state, including the one after the last operation.
     const violating = tryElections(nemesis, source.observe) ?? tryReads(source, nemesis);
-    source.saveIfNearMiss(nemesis);
+    source.saveIfRisky(nemesis);
     if (violating !== null) return violating;
-    if (taken === moves) break;
+    if (taken === operationCount) break;
 
     // The messages that the previous operation did not deliver now count as delayed.
     nemesis.network.delayPending();
     const violatingLate = tryLateMessages(source, nemesis);
     if (violatingLate !== null) return violatingLate;
 
-    takeMove(nemesis);
+    runRandomOperation(nemesis);
   }
   return nemesis;
 }
@@ -124,6 +126,6 @@ function tryLateMessage(
 
   // The variant handled the message differently from its base, so see whether an election exposes any
   // damage.
-  source.saveIfNearMiss(trial);
+  source.saveIfRisky(trial);
   return tryElections(trial, source.observe);
 }

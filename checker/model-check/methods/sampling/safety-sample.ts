@@ -19,7 +19,7 @@ import type { RecordedViolation } from "./failure-collector.ts";
 import { RandomSearch } from "./random-search.ts";
 
 /** The step budget at an effort of 1. */
-export const usualSafetySteps = 1_000_000;
+export const defaultSafetySteps = 1_000_000;
 
 export const randomSearch: Method<ClusterInvariant, AnyNetworkScope | SampleScope> = {
   name: "random-search",
@@ -28,7 +28,7 @@ export const randomSearch: Method<ClusterInvariant, AnyNetworkScope | SampleScop
 
   async run({ setup, scope, properties }, limits) {
     const variantSteps = loadVariantSteps(setup.variant);
-    const maxSteps = usualSafetySteps * scope.effort;
+    const maxSteps = defaultSafetySteps * scope.effort;
     const request = { ...scope, setup, properties, maxSteps };
     const { search, result } = await searchWithFastSteps(variantSteps, async (steps) => {
       const search = new RandomSearch({ ...request, steps }, limits);
@@ -46,8 +46,8 @@ export const randomSearch: Method<ClusterInvariant, AnyNetworkScope | SampleScop
     if (counterexamples.size === 0 && scope.kind === "anyNetwork")
       return { findings: [], searches };
     const endedEarly = counterexamples.size > 0 || unconfirmed !== null;
-    const reason = explainIncompleteSample(stopReason, endedEarly);
-    return { findings: listSampledFindings(source, result, reason), searches };
+    const reason = explainIncompleteRandomSearch(stopReason, endedEarly);
+    return { findings: listRandomSearchFindings(source, result, reason), searches };
   },
 };
 
@@ -56,14 +56,14 @@ export const randomSearch: Method<ClusterInvariant, AnyNetworkScope | SampleScop
  *
  * @param reason - Why an invariant without a counterexample is undecided.
  */
-export function listSampledFindings(
+export function listRandomSearchFindings(
   { request, watcher }: ExecutionSource,
   { counterexamples, unconfirmed }: RecordedViolation,
   reason: Reason,
 ): Finding[] {
   // If a module declares `timing`, only this search tests its reads. So if it served none, they are
   // untested.
-  const hasMissedReads = request.isTimed && reason.kind === "sampled" && !watcher.hasAnsweredRead;
+  const hasMissedReads = request.isTimed && reason.kind === "sampled" && !watcher.hasServedRead;
 
   return request.properties.map((property) => {
     if (property === unconfirmed) return leaveUndecided(property, { kind: "unconfirmedSample" });
@@ -75,7 +75,7 @@ export function listSampledFindings(
 }
 
 /** Returns the reason why a random search leaves a property undecided. */
-export function explainIncompleteSample(
+export function explainIncompleteRandomSearch(
   stopReason: StopReason | null,
   hasViolation: boolean,
 ): Reason {

@@ -45,7 +45,7 @@ export type ScheduleAction = {
 /** The actions that a schedule takes just as the model has them. */
 type PlainAction = MemberAction & {
   readonly kind:
-    | Exclude<MemberAction["kind"], ActionWithoutMove | "read" | "restart">
+    | Exclude<MemberAction["kind"], ActionWithoutOperation | "read" | "restart">
     | "deliver"
     | "reportSnapshot"
     | "resumeApply";
@@ -56,7 +56,7 @@ type PlainAction = MemberAction & {
  * compile error until nemesis/profile.ts gives it one, so a new fault or request cannot be left
  * untested by mistake.
  */
-export type ActionWithoutMove =
+export type ActionWithoutOperation =
   // A message may arrive at any time, any number of times, or never. That includes all partitions.
   | ("deliver" | "duplicate" | "lose" | "isolate" | "cut" | "heal")
   // A member may take any number of ticks, or none, between the steps of the others.

@@ -42,7 +42,7 @@ export class StepWatcher {
    * for the report.
    */
   panic: string | null = null;
-  hasAnsweredRead = false;
+  hasServedRead = false;
   /** True once the variant has served a read differently from its base. */
   hasChangedRead = false;
 
@@ -55,7 +55,7 @@ export class StepWatcher {
    * True if a leader has committed, or a differing step has changed a log. Either can break an
    * auxiliary invariant so briefly that a check at the end of the operation would miss it.
    */
-  isRisky = false;
+  mayBreakAuxiliaryInvariant = false;
 
   constructor(readonly variantSteps: VariantSteps) {}
 
@@ -65,8 +65,8 @@ export class StepWatcher {
     const result = unchecked(node, input, rules);
     this.panic ??= result.panic;
     const servesRead = (result.readStates?.length ?? 0) > 0;
-    this.hasAnsweredRead ||= servesRead;
-    this.isRisky ||= node.role === "leader" && result.node.commit > node.commit;
+    this.hasServedRead ||= servesRead;
+    this.mayBreakAuxiliaryInvariant ||= node.role === "leader" && result.node.commit > node.commit;
     this.rarity = describeRarity(node, result) ?? this.rarity;
 
     // Compare with two references. `base` also obeys the module's declared rules, so it isolates the
@@ -81,7 +81,7 @@ export class StepWatcher {
     if (fields.length > 0) {
       this.changedSteps += 1;
       this.hasChangedRead ||= servesRead && !isJsonEqual(result.readStates, baseResult.readStates);
-      this.isRisky ||= result.node.log !== node.log;
+      this.mayBreakAuxiliaryInvariant ||= result.node.log !== node.log;
       this.difference = { node, input, rules, result, baseResult, fields };
     }
     return result;
@@ -89,7 +89,7 @@ export class StepWatcher {
 
   endAction(): void {
     this.forgetUnusualSteps();
-    this.isRisky = false;
+    this.mayBreakAuxiliaryInvariant = false;
   }
 
   /**

@@ -22,7 +22,7 @@ async function findReason({ outcome, cost = 0, recoversLater, needsLuck }: Case)
   vi.spyOn(traps, "searchWayOut").mockReturnValue({ outcome, cost, states: 1 });
   // A first attempt names no goals.
   vi.spyOn(attempts, "attemptRecovery").mockImplementation((run, goals) =>
-    goals && recoversLater && (!needsLuck || run.luckyMember !== undefined)
+    goals && recoversLater && (!needsLuck || run.favoredMember !== undefined)
       ? null
       : recoveryGoals[0]!,
   );

@@ -13,8 +13,8 @@ import { listDifferences } from "#checker/core/variant-steps/compare-steps.ts";
 import { findStepCall } from "#checker/core/variant-steps/recover-call.ts";
 import { Random } from "#checker/core/random.ts";
 import {
-  drawMoveCount,
-  takeModelMoves,
+  pickOperationCount,
+  runRandomOperations,
 } from "#checker/model-check/methods/sampling/nemesis/moves.ts";
 import { ModelNemesis } from "#checker/model-check/methods/sampling/nemesis/nemesis.ts";
 import { ScheduleRunner } from "#checker/model-check/methods/sampling/runner.ts";
@@ -137,9 +137,10 @@ export function* drawExecutions(variant: RaftVariant, seed: number): Generator<E
     const start = drawStart({ ...sampling, meetsKnownBugs }, random, count % 3 === 0);
     // A runner takes a step that panics only if that violates one of its properties.
     const runner = new ScheduleRunner(start, checked, [noPanicInvariant]);
-    const execution = takeModelMoves(new ModelNemesis(runner, random), drawMoveCount(random)).at(
-      -1,
-    )!;
+    const execution = runRandomOperations(
+      new ModelNemesis(runner, random),
+      pickOperationCount(random),
+    ).at(-1)!;
     const steps = listRunSteps({ runner, execution, down: [] }, checked).map(
       ({ action, call }): MemberStep => {
         if (call === undefined) return toServerStep(action);

@@ -64,7 +64,9 @@ function checkFollowing(before: NodeState, protocol: Protocol): void {
         { type, term: asTerm(before.term - distance) },
         protocol,
       );
-      const reportsTerm = sent.some((reply) => reply.type === "MsgAppResp" && reply.term === node.term);
+      const reportsTerm = sent.some(
+        (reply) => reply.type === "MsgAppResp" && reply.term === node.term,
+      );
       assertProved(
         isUnchanged(before, node) && (reportsTerm || type !== "MsgHeartbeat"),
         "a stale leader is told (F3)",

@@ -62,7 +62,9 @@ export const listReplies = (
   protocol: Protocol,
 ): AnyStateStep[] =>
   listSteps(member, protocol, (node) =>
-    representativeTerms[request.term].map((term) => handleRequest(node, request.type, term, protocol)),
+    representativeTerms[request.term].map((term) =>
+      handleRequest(node, request.type, term, protocol),
+    ),
   );
 
 /** Lists the ways in which the campaigner can handle a response. */
@@ -72,7 +74,9 @@ export const listTallies = (
   protocol: Protocol,
 ): AnyStateStep[] =>
   listSteps(campaigner, protocol, (node) =>
-    representativeTerms[relativeTerm].map((term) => handleResponse(node, { type, term, reject }, protocol)),
+    representativeTerms[relativeTerm].map((term) =>
+      handleResponse(node, { type, term, reject }, protocol),
+    ),
   );
 
 /**

@@ -49,17 +49,27 @@ export async function proveWriteCommits(
   limits: Limits,
   quorum: QuorumRule | undefined,
 ): Promise<number | null> {
-  const withLeader = recurrent.filter((state) => hasLeaderWithQuorum(toModelMembers(state), quorum));
-  if (withLeader.length === 0 || !withLeader.every((state) => isLogCommittedOnAll(toModelMembers(state), quorum)))
+  const withLeader = recurrent.filter((state) =>
+    hasLeaderWithQuorum(toModelMembers(state), quorum),
+  );
+  if (
+    withLeader.length === 0 ||
+    !withLeader.every((state) => isLogCommittedOnAll(toModelMembers(state), quorum))
+  )
     return null;
   // With the built-in rules, a member that knows no leader is offered no write. The search below
   // would then miss a write to that member.
-  if (!withLeader.every((state) => isLeaderFollowedByAll(toModelMembers(state), quorum))) return null;
+  if (!withLeader.every((state) => isLeaderFollowedByAll(toModelMembers(state), quorum)))
+    return null;
   // A module's custom quorum may let a member lead alone. If it is isolated, this search would never
   // give it the write.
-  const leaders = withLeader.flatMap((state) => listLeadersWithQuorum(toModelMembers(state), quorum));
+  const leaders = withLeader.flatMap((state) =>
+    listLeadersWithQuorum(toModelMembers(state), quorum),
+  );
   if (leaders.some(({ isolated }) => isolated)) return null;
-  const statesByEntry = groupBy(withLeader, (state) => JSON.stringify(listNextEntries(state, quorum)));
+  const statesByEntry = groupBy(withLeader, (state) =>
+    JSON.stringify(listNextEntries(state, quorum)),
+  );
   let states = 0;
   try {
     for (const settled of Object.values(statesByEntry)) {

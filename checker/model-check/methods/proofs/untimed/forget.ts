@@ -42,7 +42,9 @@ export function forgetPast(cluster: UntimedCluster, state: UntimedState): Untime
   const members = state.members.slice();
   for (let i = 0; i < members.length; i += 1) {
     const member = members[i]!;
-    const ticksSinceReset = hasRunningLeader(member, state.members) ? member.ticksSinceReset : cluster.tickLimit;
+    const ticksSinceReset = hasRunningLeader(member, state.members)
+      ? member.ticksSinceReset
+      : cluster.tickLimit;
     if (messages.length === 0) {
       const node = forgetElection(cluster, member.node, state.members);
       members[i] = copyUntimedMember(member, { node, ticksSinceReset, isLeaseExpired: false });

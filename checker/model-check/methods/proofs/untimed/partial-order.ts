@@ -55,7 +55,11 @@ export function listNecessaryEdges(cluster: UntimedCluster, state: UntimedState)
     case "receiverFirst":
       return listStepsOf(cluster, state, onlyMember(reduction.receiver));
     case "centralFirst":
-      return listStepsOf(cluster, state, selectCentralAndItsReceivers(cluster, state, reduction.hub));
+      return listStepsOf(
+        cluster,
+        state,
+        selectCentralAndItsReceivers(cluster, state, reduction.hub),
+      );
     case "oldestResponseFirst":
       return listOldestDeliveries(cluster, state);
   }
@@ -84,7 +88,11 @@ export function listForcedDeliveries(
 
 function chooseReduction(cluster: UntimedCluster, state: UntimedState): Reduction {
   const central = findCentralMember(state.messages);
-  if (central === null || mayStartOtherExchange(cluster, state, central) || mayCentralReconnect(state, central))
+  if (
+    central === null ||
+    mayStartOtherExchange(cluster, state, central) ||
+    mayCentralReconnect(state, central)
+  )
     return { kind: "none" };
 
   if (state.messages.some(({ isRequest, type }) => isRequest || !isResponseType(type))) {
@@ -101,7 +109,11 @@ function chooseReduction(cluster: UntimedCluster, state: UntimedState): Reductio
 }
 
 /** Tests whether another member may start an exchange of its own before the network is empty. */
-function mayStartOtherExchange(cluster: UntimedCluster, state: UntimedState, central: number): boolean {
+function mayStartOtherExchange(
+  cluster: UntimedCluster,
+  state: UntimedState,
+  central: number,
+): boolean {
   const { members, messages, budget } = state;
   // etcd fast-forwards the election timer after a restart. If that is "late", it can start a campaign.
   if (members.some(({ advance }) => advance === "late")) return true;
@@ -220,7 +232,8 @@ function mayOldestResponseGoFirst(
     const staysLeader =
       !mayFaultIntervene && members.every((other) => other.node.term <= node.term);
     const hasCommittedLog = node.state.commit === lastIndex(node.state.log);
-    const repliesOnlyToSender = ({ sent }: UntimedStep) => sent.every(({ to }) => to === oldest.from);
+    const repliesOnlyToSender = ({ sent }: UntimedStep) =>
+      sent.every(({ to }) => to === oldest.from);
     return staysLeader && hasCommittedLog && reactions.every(repliesOnlyToSender);
   }
 

@@ -7,7 +7,7 @@
  * the real model, but nothing that it finds is a counterexample. For example, if none of its paths
  * has more than 6 campaigns, no real execution has, although the real worst case may be only 4.
  *
-* This file decides which of two state-space reductions to use, explores the model, and reads off the results.
+ * This file decides which of two state-space reductions to use, explores the model, and reads off the results.
  * - *Normalization* merges states that differ only in how terms and indexes are numbered (renumber.ts).
  * - *Symmetry* merges states that differ only in the IDs of the members (symmetry.ts).
  */

@@ -131,11 +131,14 @@ export class StateNumbering {
   }
 }
 
-type ConditionField = "up" | "isolated" | "isTarget" | "isLeaseExpired" | "advance" | "ticksSinceReset";
+type ConditionField =
+  "up" | "isolated" | "isTarget" | "isLeaseExpired" | "advance" | "ticksSinceReset";
 
 /** Packs the fields of a member other than its node into one number. */
 function encodeCondition(member: EveryField<UntimedMember, "node" | ConditionField>): number {
   const { up, isolated, isTarget, isLeaseExpired, advance, ticksSinceReset } = member;
   const flags = (up ? 1 : 0) + (isolated ? 2 : 0) + (isTarget ? 4 : 0) + (isLeaseExpired ? 8 : 0);
-  return flags + (advance === "pending" ? 16 : 0) + (advance === "late" ? 32 : 0) + 64 * ticksSinceReset;
+  return (
+    flags + (advance === "pending" ? 16 : 0) + (advance === "late" ? 32 : 0) + 64 * ticksSinceReset
+  );
 }

@@ -249,5 +249,13 @@ function stepMember(before: UntimedMember, step: UntimedStep, tickLimit: number)
     isLeaseExpired = false;
   }
   const { isolated, isTarget, advance } = before;
-  return { node: step.node, up: true, isolated, isTarget, ticksSinceReset, isLeaseExpired, advance };
+  return {
+    node: step.node,
+    up: true,
+    isolated,
+    isTarget,
+    ticksSinceReset,
+    isLeaseExpired,
+    advance,
+  };
 }

@@ -16,7 +16,10 @@ import { minBy } from "es-toolkit";
 import { lowChancePercent } from "#checker/core/random.ts";
 import type { ExecutionSource } from "#checker/model-check/methods/sampling/execution-source.ts";
 import { listSupporters } from "#checker/model-check/methods/sampling/nemesis/groups.ts";
-import { takeMove, takeModelMoves } from "#checker/model-check/methods/sampling/nemesis/moves.ts";
+import {
+  runRandomOperation,
+  runRandomOperations,
+} from "#checker/model-check/methods/sampling/nemesis/moves.ts";
 import {
   ModelNemesis,
   type Observer,
@@ -83,7 +86,7 @@ export class LeaseSearch {
       this.#readOrSave,
     );
     nemesis.upgradeSome();
-    takeModelMoves(nemesis, 1 + this.source.random.drawInteger(4));
+    runRandomOperations(nemesis, 1 + this.source.random.drawInteger(4));
     return nemesis;
   }
 
@@ -98,7 +101,7 @@ export class LeaseSearch {
     const weight = this.#detector.findLease(nemesis, reader.id) === null ? weightWithoutLease : 1;
 
     this.#lastKey = situation.name;
-    if (random.chance(lowChancePercent)) takeMove(nemesis);
+    if (random.chance(lowChancePercent)) runRandomOperation(nemesis);
     else attackLease(nemesis, new LeaseReader(nemesis, this.#detector, reader));
 
     situation.cost += weight * (1 + nemesis.execution.length - start.execution.length);
@@ -175,5 +178,11 @@ function computeCoverageKey(nemesis: ModelNemesis, reader: NodeState, lease: Lea
   const disagreesOnVoters = candidates.some(
     (node) => !isJsonEqual(membershipOf(node, rules), membership),
   );
-  return [hasLease, progress, isLargeCluster, hasCandidateWithOtherLeader, disagreesOnVoters].join();
+  return [
+    hasLease,
+    progress,
+    isLargeCluster,
+    hasCandidateWithOtherLeader,
+    disagreesOnVoters,
+  ].join();
 }

@@ -24,7 +24,7 @@ const blockableTypes: readonly MessageType[] = [
 ];
 
 /**
- * The replies that other operations seldom delay, so `moveOnBeforeReply` does. Those to appends and
+ * The replies that other operations seldom delay, so `maybeTimeOutBeforeReply` does. Those to appends and
  * heartbeats are often delayed anyway.
  */
 const promptReplyTypes: readonly MessageType[] = [
@@ -44,7 +44,7 @@ export function exchangeWithFaults(nemesis: ModelNemesis, group: readonly NodeId
   const { random, profile, network } = nemesis;
   let deliveriesLeft = maxDeliveries;
   let blockedType: MessageType | null = null;
-  if (random.chance(profile.incompleteMove)) {
+  if (random.chance(profile.incompleteOperation)) {
     if (random.chance(evenChancePercent)) blockedType = random.pick(blockableTypes);
     else deliveriesLeft = random.drawInteger(maxTruncatedDeliveries);
   }
@@ -68,7 +68,7 @@ export function exchangeWithFaults(nemesis: ModelNemesis, group: readonly NodeId
 export function deliverWithFaults(nemesis: ModelNemesis, message: Message): void {
   const { random, profile } = nemesis;
   const receiver = message.to;
-  moveOnBeforeReply(nemesis, message);
+  maybeTimeOutBeforeReply(nemesis, message);
   const commitBefore = nemesis.node(receiver).commit;
 
   if (random.chance(profile.tick)) nemesis.act("tick", receiver);
@@ -90,11 +90,11 @@ export function deliverWithFaults(nemesis: ModelNemesis, message: Message): void
  * times out while its last vote is in flight. It then gets that stale vote in its next campaign, or
  * even after winning that one.
  */
-export function moveOnBeforeReply(nemesis: ModelNemesis, { type, to }: Message): void {
+export function maybeTimeOutBeforeReply(nemesis: ModelNemesis, { type, to }: Message): void {
   const { random, profile, rules } = nemesis;
   // We do not know what a module's custom message types mean, so any of them may be a reply.
   const isAwaited = promptReplyTypes.includes(type) || !isMessageType(type);
-  if (!isAwaited || !random.chance(profile.lateAnswer)) return;
+  if (!isAwaited || !random.chance(profile.staleReply)) return;
 
   if (random.chance(lowChancePercent)) nemesis.act("restart", to);
   if (random.chance(highChancePercent)) nemesis.act("timeout", to);

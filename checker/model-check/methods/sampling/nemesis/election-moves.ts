@@ -15,7 +15,7 @@ import type { NodeState } from "#model/raft/node.ts";
 import {
   deliverLate,
   deliverWithFaults,
-  moveOnBeforeReply,
+  maybeTimeOutBeforeReply,
   exchangeWithFaults,
 } from "./deliveries.ts";
 import { isAsUpToDate, listSupporters, pickGroup, pickQuorum } from "./groups.ts";
@@ -37,7 +37,8 @@ export function electSomeone(nemesis: ModelNemesis): void {
   const voters = pickVoters(nemesis, candidate);
   if (!elect(nemesis, id, random.chance(lowChancePercent) ? rules.members : voters)) return;
 
-  if (runner.start.handsOver && random.chance(evenChancePercent)) return transferLeadership(nemesis, id);
+  if (runner.start.handsOver && random.chance(evenChancePercent))
+    return transferLeadership(nemesis, id);
 
   // The new leader has not committed an entry in its term yet, so old messages and requests are risky
   // now.
@@ -193,7 +194,7 @@ function exchangeVotes(
     if (role === "leader") return;
     const message = network.takeOldest();
     if (isVote(message) && isWithin(role === "preCandidate" ? preVoters : voters, message)) {
-      moveOnBeforeReply(nemesis, message);
+      maybeTimeOutBeforeReply(nemesis, message);
       nemesis.deliver(message);
       if (random.chance(nemesis.profile.duplicate)) nemesis.deliver(message);
     } else {

@@ -51,7 +51,8 @@ function leaveUninformed(nemesis: ModelNemesis, leader: NodeId, follower: NodeId
     commit: ({ to, commit }) => to !== follower || commit <= endBefore,
     application: () => true,
   } satisfies Record<typeof missedStage, MessageFilter>;
-  if (missedStage === "application") nemesis.apply({ kind: "pauseApply", member: follower, draw: 0 });
+  if (missedStage === "application")
+    nemesis.apply({ kind: "pauseApply", member: follower, draw: 0 });
   changeOtherVoters(nemesis, leader, follower, passes[missedStage]);
 
   const transfers = random.chance(evenChancePercent);

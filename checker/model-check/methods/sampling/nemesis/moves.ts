@@ -35,7 +35,7 @@ import { pickGroup, pickMember } from "./groups.ts";
 import { divideJoint, leaveBehind } from "./membership-moves.ts";
 import { ModelNemesis } from "./nemesis.ts";
 import { isRare } from "./network.ts";
-import type { Move, RequestMove } from "./profile.ts";
+import type { NemesisOperation, RequestOperation } from "./profile.ts";
 import { request } from "./requests.ts";
 
 export interface RandomExecution {
@@ -64,29 +64,29 @@ export function* generateExecutions(
       nemesis.draw = pickDraw(random);
       nemesis.act("restart", node.id);
     }
-    yield { runner, states: takeModelMoves(nemesis, drawMoveCount(random)) };
+    yield { runner, states: runRandomOperations(nemesis, pickOperationCount(random)) };
   }
 }
 
 /** Draws the number of operations in an execution from an initial state. */
-export const drawMoveCount = (random: Random): number => 6 + random.drawInteger(20);
+export const pickOperationCount = (random: Random): number => 6 + random.drawInteger(20);
 
 /** Returns the state after each operation. */
-export function takeModelMoves(nemesis: ModelNemesis, count: number): ScheduleState[] {
+export function runRandomOperations(nemesis: ModelNemesis, count: number): ScheduleState[] {
   return Array.from({ length: count }, () => {
-    takeMove(nemesis);
+    runRandomOperation(nemesis);
     return nemesis.execution;
   });
 }
 
 /** Picks one operation from the execution's fault mix, and runs it. */
-export function takeMove(nemesis: ModelNemesis): void {
+export function runRandomOperation(nemesis: ModelNemesis): void {
   const { random, profile, network } = nemesis;
   network.delayPending();
   network.loseExcessMessages(random);
   nemesis.draw = random.chance(profile.randomTimeouts) ? pickDraw(random) : 0;
 
-  const operation = random.pick(profile.moves);
+  const operation = random.pick(profile.operations);
   if (operation === "elect") return electSomeone(nemesis);
   if (operation === "contest") return contestElection(nemesis);
   if (operation === "deliverLate") return deliverOldMessages(nemesis);
@@ -102,8 +102,9 @@ export function takeMove(nemesis: ModelNemesis): void {
 /**
  * Returns the probability, in percent, with which an operation targets a leader instead of any member.
  */
-function getLeaderPercent(operation: Move): number {
-  if (operation === "tick" || operation === "restart" || operation === "pauseApply") return lowChancePercent;
+function getLeaderPercent(operation: NemesisOperation): number {
+  if (operation === "tick" || operation === "restart" || operation === "pauseApply")
+    return lowChancePercent;
   return operation === "input" ? evenChancePercent : highChancePercent;
 }
 
@@ -119,7 +120,11 @@ function waitOutTransfer(nemesis: ModelNemesis, member: NodeId): void {
 }
 
 /** Gives a member a request, and usually delivers the resulting messages within a random group. */
-function requestAndDeliver(nemesis: ModelNemesis, operation: RequestMove, member: NodeId): void {
+function requestAndDeliver(
+  nemesis: ModelNemesis,
+  operation: RequestOperation,
+  member: NodeId,
+): void {
   const { random } = nemesis;
   request(nemesis, operation, member);
   if (random.chance(lowChancePercent)) return;

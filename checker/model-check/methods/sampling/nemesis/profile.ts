@@ -12,23 +12,29 @@ import {
   highChancePercent,
   type Random,
 } from "#checker/core/random.ts";
-import type { ActionWithoutMove } from "#checker/model-check/methods/sampling/schedule.ts";
+import type { ActionWithoutOperation } from "#checker/model-check/methods/sampling/schedule.ts";
 import type { ClusterAction } from "#model/cluster/actions.ts";
 import type { ModelSetup } from "#model/cluster/setup.ts";
 import { findModule } from "#model/cluster/variants/variant-modules.ts";
 import { allowsJointChanges } from "#model/raft/rules.ts";
 
 /** An operation that begins with a fault, a request or a timeout at one member (see requests.ts). */
-export type RequestMove = Exclude<ClusterAction["kind"], ActionWithoutMove> | "timeout";
+export type RequestOperation = Exclude<ClusterAction["kind"], ActionWithoutOperation> | "timeout";
 
 /**
  * The operations that combine actions in ways that rarely arise by chance. moves.ts dispatches them.
  */
-const scriptedOperations = ["elect", "contest", "deliverLate", "leaveBehind", "divideJoint"] as const;
+const scriptedOperations = [
+  "elect",
+  "contest",
+  "deliverLate",
+  "leaveBehind",
+  "divideJoint",
+] as const;
 
-export type Move = RequestMove | (typeof scriptedOperations)[number];
+export type NemesisOperation = RequestOperation | (typeof scriptedOperations)[number];
 
-export const isRequestMove = (operation: Move): operation is RequestMove =>
+export const isRequestOperation = (operation: NemesisOperation): operation is RequestOperation =>
   !scriptedOperations.some((scripted) => scripted === operation);
 
 /**
@@ -37,7 +43,7 @@ export const isRequestMove = (operation: Move): operation is RequestMove =>
  */
 export interface ModelProfile {
   /** The operations to pick from. Each appears as often as its weight says. */
-  readonly moves: readonly Move[];
+  readonly operations: readonly NemesisOperation[];
   /** Right after a delivery, a message of an earlier term arrives on the same link. */
   readonly staleMessage: number;
   /** A random pending message is delivered next, instead of the oldest. */
@@ -47,13 +53,13 @@ export interface ModelProfile {
   /** The receiver ticks just before a delivery. */
   readonly tick: number;
   /** A member times out or restarts just before a reply reaches it. */
-  readonly lateAnswer: number;
+  readonly staleReply: number;
   /** A member gets a request right after it has received a message. */
   readonly interruption: number;
   /** A message of a rare type is delayed, although its receiver is reachable. */
   readonly rareMessageDelay: number;
   /** An operation ends early, or delays all messages of one type. */
-  readonly incompleteMove: number;
+  readonly incompleteOperation: number;
   /** An operation's messages reach every member. */
   readonly connected: number;
   /** A member compacts its log right after a commit. */
@@ -68,7 +74,7 @@ export interface ModelProfile {
  * Each profile picks one weight from each list. A weight of 0 disables the operation for that
  * execution.
  */
-const operationWeights: Record<Move, readonly number[]> = {
+const operationWeights: Record<NemesisOperation, readonly number[]> = {
   elect: [1, 3, 6],
   contest: [0, 0, 1, 3],
   deliverLate: [0, 1, 3],
@@ -86,33 +92,34 @@ const operationWeights: Record<Move, readonly number[]> = {
   stallDisk: [0, 1, 3],
   input: [0, 1, 3, 6],
 };
-const allOperations = Object.keys(operationWeights) as Move[];
+const allOperations = Object.keys(operationWeights) as NemesisOperation[];
 
 export function drawModelProfile(setup: ModelSetup, random: Random): ModelProfile {
-  const moves: Move[] = [];
+  const operations: NemesisOperation[] = [];
   for (const operation of allOperations) {
     if (!isPossible(operation, setup)) continue;
-    for (let weight = random.pick(operationWeights[operation]); weight > 0; weight -= 1) moves.push(operation);
+    for (let weight = random.pick(operationWeights[operation]); weight > 0; weight -= 1)
+      operations.push(operation);
   }
   return {
-    moves,
+    operations,
     staleMessage: random.pick([0, lowChancePercent, evenChancePercent]),
     reorder: random.pick([0, 0, lowChancePercent, highChancePercent]),
     duplicate: random.pick([0, 0, lowChancePercent]),
     tick: random.pick([0, 0, 0, lowChancePercent]),
-    lateAnswer: random.pick([0, 0, 0, lowChancePercent]),
+    staleReply: random.pick([0, 0, 0, lowChancePercent]),
     interruption: random.pick([0, 0, 0, lowChancePercent]),
     rareMessageDelay: random.pick([0, lowChancePercent, evenChancePercent]),
-    incompleteMove: random.pick([lowChancePercent, evenChancePercent, highChancePercent]),
+    incompleteOperation: random.pick([lowChancePercent, evenChancePercent, highChancePercent]),
     connected: random.pick([0, lowChancePercent, highChancePercent]),
-    compaction: moves.includes("compact") ? random.pick([0, evenChancePercent]) : 0,
-    powerLoss: moves.includes("stallDisk") ? random.pick([0, lowChancePercent]) : 0,
+    compaction: operations.includes("compact") ? random.pick([0, evenChancePercent]) : 0,
+    powerLoss: operations.includes("stallDisk") ? random.pick([0, lowChancePercent]) : 0,
     randomTimeouts: random.pick([0, 0, highChancePercent]),
   };
 }
 
 /** Tests whether the scenario and the variant have what an operation needs. */
-function isPossible(operation: Move, { variant, scenario }: ModelSetup): boolean {
+function isPossible(operation: NemesisOperation, { variant, scenario }: ModelSetup): boolean {
   const { budgets, appliesLate } = scenario;
   switch (operation) {
     case "read":

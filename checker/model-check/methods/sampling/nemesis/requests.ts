@@ -14,12 +14,12 @@ import { listOwnInputs } from "#model/cluster/requests/own-inputs.ts";
 import type { NodeId } from "#model/raft/ids.ts";
 import { assertNever, type ConfChange } from "#model/raft/node.ts";
 import type { ModelNemesis } from "./nemesis.ts";
-import { isRequestMove, type RequestMove } from "./profile.ts";
+import { isRequestOperation, type RequestOperation } from "./profile.ts";
 
 /** The most writes that arrive at once. */
 const maxBurst = 6;
 
-export function request(nemesis: ModelNemesis, kind: RequestMove, member: NodeId): void {
+export function request(nemesis: ModelNemesis, kind: RequestOperation, member: NodeId): void {
   const { random, rules, draw } = nemesis;
   const node = nemesis.node(member);
   switch (kind) {
@@ -77,8 +77,8 @@ export function request(nemesis: ModelNemesis, kind: RequestMove, member: NodeId
  * member.
  */
 export function interrupt(nemesis: ModelNemesis, member: NodeId): void {
-  const move = nemesis.random.pick(nemesis.profile.moves);
-  if (isRequestMove(move)) request(nemesis, move, member);
+  const operation = nemesis.random.pick(nemesis.profile.operations);
+  if (isRequestOperation(operation)) request(nemesis, operation, member);
 }
 
 /**

@@ -41,7 +41,8 @@ type Edge = [from: string, to: string, resets: number, edgeLabels?: number];
 async function findRecurrence(edges: readonly Edge[], ...fields: Partial<UntimedMember>[]) {
   const equals = [...edges[0]![0]].map(() => ({ lead: 0, vote: 0 }));
   const { initial } = createUntimedModel(buildSmallSetup(equals)).model;
-  const toName = ({ members }: UntimedState) => members.map(({ ticksSinceReset }) => ticksSinceReset).join("");
+  const toName = ({ members }: UntimedState) =>
+    members.map(({ ticksSinceReset }) => ticksSinceReset).join("");
   const toState = (name: string): UntimedState => ({
     ...initial,
     members: initial.members.map((each, i) => ({

@@ -266,7 +266,14 @@ test("a member restarts before a response if a write may then reach it", () => {
   expect(targets.some(({ budget }) => budget.restarts === 0)).toBe(true);
 });
 
-const describeMember = ({ node, up, isolated, ticksSinceReset, isLeaseExpired, advance }: UntimedMember) =>
+const describeMember = ({
+  node,
+  up,
+  isolated,
+  ticksSinceReset,
+  isLeaseExpired,
+  advance,
+}: UntimedMember) =>
   [
     up ? node.role : "down",
     ticksSinceReset > 0 && "silent",
@@ -352,7 +359,9 @@ specify("a member becomes", listFates, {
     },
     "the network empties after its lease": { ...preVote, third: { up: false }, second: expired },
   },
-  "follower silent, preCandidate silent": { "it is at the limit": { second: { ticksSinceReset: 1 } } },
+  "follower silent, preCandidate silent": {
+    "it is at the limit": { second: { ticksSinceReset: 1 } },
+  },
   "follower silent, follower silent expired": {
     "its lease may have ended": { ...preVote, second: { ticksSinceReset: 1 } },
   },
@@ -418,7 +427,11 @@ test.for([
     const { model } = createUntimedModel(
       buildSmallSetup([{ role: "leader" }, {}, { lead: 0 }], { network, electionTick }),
     );
-    expect(model.initial.members.map(({ ticksSinceReset }) => ticksSinceReset)).toEqual([0, 0, limit]);
+    expect(model.initial.members.map(({ ticksSinceReset }) => ticksSinceReset)).toEqual([
+      0,
+      0,
+      limit,
+    ]);
   },
 );
 

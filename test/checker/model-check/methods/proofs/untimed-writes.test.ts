@@ -95,7 +95,9 @@ async function summarize(setup: ModelSetup, omitsForwarding: boolean) {
   // Only the unreduced model can waste a write, or lose one that it has forwarded.
   function describe(state: UntimedState): string {
     const budget = { ...state.budget, proposals: 0, losses: 0 };
-    const timers = state.members.map(({ ticksSinceReset, advance }) => `${ticksSinceReset} ${advance}`).sort();
+    const timers = state.members
+      .map(({ ticksSinceReset, advance }) => `${ticksSinceReset} ${advance}`)
+      .sort();
     return `${describeAnonymously(toModelMembers(state), budget, setup.variant.rules)} ${timers.join()}`;
   }
   const descriptions = new Map([...graph.quiescent].map(([id, state]) => [id, describe(state)]));

@@ -13,7 +13,7 @@ test("a search switches to load once, for its last part", () => {
   function beginAfter(stepsSoFar: number) {
     source.watcher.steps = stepsSoFar;
     const hasSwitched = source.switchToLoadIfDue();
-    const { appliesLate = false } = source.beginAnew().runner.start.setup.scenario;
+    const { appliesLate = false } = source.beginExecution().runner.start.setup.scenario;
     return { hasSwitched, appliesLate };
   }
 

@@ -4,7 +4,7 @@ import { countBy, range } from "es-toolkit";
 import { expect, test } from "vitest";
 
 import { Random } from "#checker/core/random.ts";
-import { moveOnBeforeReply } from "#checker/model-check/methods/sampling/nemesis/deliveries.ts";
+import { maybeTimeOutBeforeReply } from "#checker/model-check/methods/sampling/nemesis/deliveries.ts";
 import { generateExecutions } from "#checker/model-check/methods/sampling/nemesis/moves.ts";
 import { ModelNemesis } from "#checker/model-check/methods/sampling/nemesis/nemesis.ts";
 import { ScheduleRunner } from "#checker/model-check/methods/sampling/runner.ts";
@@ -69,7 +69,7 @@ test.for(["MsgPreVoteResp", "MsgVoteResp", "MsgReadIndexResp", "MsgOfAModule"])(
     const random = new Random(getTestSeed(context));
     const firstActions = range(2000).map(() => {
       const nemesis = new ModelNemesis(runner, random);
-      moveOnBeforeReply(nemesis, buildMessage(type as MessageType));
+      maybeTimeOutBeforeReply(nemesis, buildMessage(type as MessageType));
       return nemesis.execution.schedule[0]?.kind;
     });
     expect(new Set(firstActions)).toEqual(new Set([undefined, "timeout", "restart"]));
