@@ -202,9 +202,7 @@ function selectBestMatch(
   return best!.step;
 }
 
-/**
- * Measures how closely a step resembles the recorded one, by the criteria that `selectBestMatch` ranks.
- */
+/** Measures how closely a step resembles the recorded one, by the criteria that `selectBestMatch` ranks. */
 function compareWithRecorded(step: ClusterStep, recorded: TraceStep, members: Members) {
   const { action, sent, before, after } = step;
   const changes = diffStates(before, after, members);

@@ -90,9 +90,7 @@ export abstract class TimedRun<Step extends Pick<MemberStep, "member" | "sent">>
     this.now = until;
   }
 
-  /**
-   * Schedules a member's next tick, and lets its server take the actions that precede the current one.
-   */
+  /** Schedules a member's next tick, and lets its server take the actions that precede the current one. */
   #prepareTick(event: ScheduledEvent): void {
     event.at += 1;
     this.#schedule(event);

@@ -136,7 +136,10 @@ export class CaseRunner {
     const isSettled = (): boolean =>
       run.now >= Math.max(lateBoot, run.elections.at(-1)?.at ?? Infinity) + settledTicks &&
       run.listLeaders().length === 1;
-    for (; !isSettled(); run.wait(1)) if (run.now >= maxBootTimeouts * electionTick) return null;
+    while (!isSettled()) {
+      if (run.now >= maxBootTimeouts * electionTick) return null;
+      run.wait(1);
+    }
     // Two variants may need different times to boot. Random choices depend on the time, so we move both
     // clocks to the same value.
     run = run.copyAt(2 * maxBootTimeouts * electionTick);
@@ -145,6 +148,7 @@ export class CaseRunner {
     const [leader] = run.listLeaders();
     if (leader === undefined) return null;
     const { voters = members } = this.setup.scenario;
+    // The voters get their roles in random order. A member outside the configuration comes last.
     const rank = (id: NodeId) => (voters.includes(id) ? run.random(purposes.membersByRole, id) : 1);
     const others = members.filter((id) => id !== leader.id).sort((a, b) => rank(a) - rank(b));
     return { run, membersByRole: [leader.id, ...others] };

@@ -28,7 +28,7 @@ import { isTime, type Comparison, type Difference } from "./figures.ts";
 import { maxWaitInTimeouts } from "./measure.ts";
 import { PanicError } from "./paired-run.ts";
 import { recordPanic, recordMeasuredRun } from "./record-case.ts";
-import { subtract } from "./tally.ts";
+import { subtract, type Pair } from "./tally.ts";
 
 type ComparisonOutcome = { readonly steps: number } & (
   | {
@@ -38,13 +38,9 @@ type ComparisonOutcome = { readonly steps: number } & (
       /** A typical run of the largest regression, with the measurements of that run alone. */
       readonly example?: { readonly trace: Trace; readonly difference: Difference };
     }
-  /**
-   * The modified variant elects no stable leader in some cluster size, so those cases could not run.
-   */
+  /** The modified variant elects no stable leader in some cluster size, so those cases could not run. */
   | { readonly kind: "unsettled"; readonly reason: string }
-  /**
-   * A member of the modified variant panicked. The trace is null if the model cannot reproduce that.
-   */
+  /** A member of the modified variant panicked. The trace is null if the model cannot reproduce that. */
   | { readonly kind: "panic"; readonly reason: string; readonly trace: Trace | null }
 );
 
@@ -61,13 +57,7 @@ export async function compareWithBase(
   { sizes, seed, effort, latencyMs }: AgainstBaseScope,
   limits: Limits,
 ): Promise<ComparisonOutcome> {
-  // For each size, we also run a cluster with one voter fewer, to which a case can add the last member.
-  // `attempt` skips a size for which the module's `allowsStart` throws, for example because it assumes
-  // that there is a third member.
-  const shapes = sizes
-    .flatMap((members) => [members, members - 1].map((voters) => ({ members, voters })))
-    .filter(({ members, voters }) => members === voters || modelsMembership(setup.variant))
-    .filter((shape) => shape.voters > 1 && attempt(() => isStartAllowed(resize(setup, shape)))[1]);
+  const shapes = listShapes(setup, sizes);
   if (shapes.length === 0) throw new NoStartError();
 
   const { base } = setup.variant;
@@ -104,14 +94,11 @@ export async function compareWithBase(
   const comparison = { ...counts, differences: ranked.map((each) => summarize(each, setup)) };
   const outcome = { kind: "compared", steps: search.steps, comparison, comparedSizes } as const;
 
-  // As an example of the largest regression, record the run in which it has its median size.
+  // As an example of the largest regression, record the run in which it is of typical size.
   const worst = ranked.find(({ size }) => size > 0);
   if (worst === undefined) return outcome;
-  const { benchmarkCase, measure, pairs } = worst;
-  const worsePairs = pairs.filter((pair) => subtract(pair, measure) > 0);
-  const medianPair = sortBy(worsePairs, [(pair) => subtract(pair, measure)])[
-    worsePairs.length >> 1
-  ]!;
+  const { benchmarkCase, measure } = worst;
+  const medianPair = findMedianPair(worst);
   const run = recordMeasuredRun(
     createRecorder(benchmarkCase),
     benchmarkCase,
@@ -124,6 +111,29 @@ export async function compareWithBase(
     difference: summarize({ ...worst, pairs: [medianPair] }, setup),
   };
   return { ...outcome, comparison: { ...comparison, firstStep: run.firstStep }, example };
+}
+
+/**
+ * Lists the clusters to compare. Each size also gets a cluster with one voter fewer, to which a case can
+ * add the last member.
+ */
+function listShapes(setup: ModelSetup, sizes: readonly number[]): Shape[] {
+  const isAllowed = (shape: Shape): boolean => {
+    // A module's `allowsStart` may throw, for example if it assumes a third member. We skip that size.
+    const [, result] = attempt(() => isStartAllowed(resize(setup, shape)));
+    return Boolean(result);
+  };
+  return sizes
+    .flatMap((members) => [members, members - 1].map((voters) => ({ members, voters })))
+    .filter(({ members, voters }) => members === voters || modelsMembership(setup.variant))
+    .filter((shape) => shape.voters > 1 && isAllowed(shape));
+}
+
+/** Of the pairs of runs in which the modified variant is worse, returns the one with the median difference. */
+function findMedianPair({ measure, pairs }: ConfirmedDifference): Pair {
+  const worsePairs = pairs.filter((pair) => subtract(pair, measure) > 0);
+  const sorted = sortBy(worsePairs, [(pair) => subtract(pair, measure)]);
+  return sorted[Math.floor(sorted.length / 2)]!;
 }
 
 /** Returns `setup` with a scenario for an empty cluster of the given size. */

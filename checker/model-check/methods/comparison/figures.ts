@@ -32,9 +32,7 @@ export type Measure = (typeof measures)[number];
 export const isTime = (measure: Measure): boolean => timeMeasures.some((each) => each === measure);
 
 const measurementSchema = strictObject({
-  /**
-   * The mean over all runs. Times are in milliseconds, and include the wait of a client that gave up.
-   */
+  /** The mean over all runs. Times are in milliseconds, and include the wait of a client that gave up. */
   mean: Type.Number(),
   /** The number of runs in which the client gave up. */
   givenUp: countSchema,

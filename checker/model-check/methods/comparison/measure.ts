@@ -45,7 +45,9 @@ export function measure(run: PairedRun, target: NodeId | null): Measurements {
   const start = run.now;
   const logEnds = new Map<number, number>();
   let early: Pick<Measurements, "read" | "write"> | undefined;
-  let [ticks, laggingTicks, healthyTicks] = [0, 0, 0];
+  let ticks = 0;
+  let laggingTicks = 0;
+  let healthyTicks = 0;
 
   const hasRecovered = () => ticks >= minTimeouts * electionTick && healthyTicks >= electionTick;
   for (; ticks < maxWaitInTimeouts * electionTick && !hasRecovered(); ticks += 1) {
@@ -103,7 +105,8 @@ function measureRequest(run: PairedRun, start: number, createClient: ClientFacto
   for (let tick = 0; servedAt === Infinity && run.now < deadline; tick += 1) {
     for (const leader of run.listLeaders()) {
       if (tick < (retryByTerm.get(leader.term) ?? 0)) continue;
-      retryByTerm.set(leader.term, tick + (ask(leader) ? 1 : electionTick / 2));
+      const wasRefused = ask(leader);
+      retryByTerm.set(leader.term, tick + (wasRefused ? 1 : electionTick / 2));
     }
     run.wait(1, () => servedAt < Infinity);
   }

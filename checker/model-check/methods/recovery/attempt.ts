@@ -37,9 +37,7 @@ import { listMembers, RandomRun } from "./random-run.ts";
 /** How long a cluster may take for all goals, in election timeouts. */
 export const timeoutsPerAttempt = 16;
 
-/**
- * Leadership transfer gets a separate attempt, because a new leader would hide a bug of the old one.
- */
+/** Leadership transfer gets a separate attempt, because a new leader would hide a bug of the old one. */
 const usualGoals = recoveryGoals.filter((goal) => goal !== transferGoal);
 
 /** The cluster before one tick, and the first goal that it had not reached then. */

@@ -143,9 +143,7 @@ async function runUntilCaughtUp(run: RandomRun, poll: () => Promise<unknown>): P
   return "tooSlow";
 }
 
-/**
- * Finds the member with the shortest log, the end of the longest log, and the time limit for that lag.
- */
+/** Finds the member with the shortest log, the end of the longest log, and the time limit for that lag. */
 function measureLag({ nodes }: ScheduleState) {
   const shortest = minBy(nodes, ({ log }) => lastIndex(log))!;
   const end = lastIndex(maxBy(nodes, ({ log }) => lastIndex(log))!.log);

@@ -14,9 +14,7 @@ import { listOwnInputs } from "#model/cluster/requests/own-inputs.ts";
 import type { NodeState } from "#model/raft/node.ts";
 import { listMembers, type RandomRun } from "./random-run.ts";
 
-/**
- * Crashes as many members as possible while the cluster must still recover. Sometimes it crashes none.
- */
+/** Crashes as many members as possible while the cluster must still recover. Sometimes it crashes none. */
 export function crashMinority(run: RandomRun): void {
   const { random, runner } = run;
 

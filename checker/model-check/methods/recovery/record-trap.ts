@@ -56,9 +56,7 @@ export function recordTrap(
   return markDifferences(trace, [...calls, ...laterCalls], variantSteps);
 }
 
-/**
- * Appends fault-free steps for two election timeouts, which is as long as any randomized timer can run.
- */
+/** Appends fault-free steps for two election timeouts, which is as long as any randomized timer can run. */
 function illustrateTrap(path: Path, setup: ModelSetup, goal: RecoveryGoal): void {
   const running = path.state.localStates.filter(({ up }) => up);
   for (const { node } of running) {

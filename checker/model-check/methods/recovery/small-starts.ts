@@ -27,9 +27,7 @@ export interface SmallStart {
   readonly change: SingleChangeKind | JointChangeKind | null;
   /** Whether entry 3 is not yet committed. */
   readonly isPending: boolean;
-  /**
-   * For a change of one member: true if that is the first in `members`, and false if it is the last.
-   */
+  /** For a change of one member: true if that is the first in `members`, and false if it is the last. */
   readonly isSubjectFirst: boolean;
   /** For a joint change: whether joint consensus should end by itself. */
   readonly autoLeave: boolean;

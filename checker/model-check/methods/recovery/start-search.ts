@@ -209,9 +209,7 @@ function followBeginning({ runner, execution, down }: RandomRun, steps: VariantS
   return followSchedule({ runner: unbounded, execution: beginning, down }, steps.checked);
 }
 
-/**
- * Shrinks a failing initial state. Returns the violation from the simplest one, with its description.
- */
+/** Shrinks a failing initial state. Returns the violation from the simplest one, with its description. */
 async function shrinkViolation(
   checker: StartChecker,
   failing: SmallStart,

@@ -65,6 +65,7 @@ export function runTrial(
   waitTimeouts = 0,
 ): Trial {
   const differences = new Set<string>();
+  // Compare with the variant that the module extends, so that a declared rule counts as a difference too.
   const compared = { ...steps, base: steps.extended ?? steps.base };
   const step = watchDifferences(compared, (fields, { role }, input) => {
     const cause = input.kind === "deliver" ? input.message.type : input.kind;

@@ -148,9 +148,7 @@ export class SuspectFinder {
     return module?.messages !== undefined || module?.inputs !== undefined;
   }
 
-  /**
-   * Lets a recovered cluster become idle, and tests whether it wakes up after a restart or an input.
-   */
+  /** Lets a recovered cluster become idle, and tests whether it wakes up after a restart or an input. */
   #tryWakingUp(recovered: RandomRun): void {
     const { runner, execution, down } = recovered;
     if (this.failures.hasViolation || !isCaughtUp(recovered.listMembers(), runner.quorum)) return;

@@ -39,9 +39,7 @@ export interface Suspect {
   readonly goal: RecoveryGoal;
 }
 
-/**
- * How many more election timeouts a suspect gets to recover, unless a search shows that it is a trap.
- */
+/** How many more election timeouts a suspect gets to recover, unless a search shows that it is a trap. */
 const maxExtraTimeouts = 256;
 /**
  * The limit for an attempt whose timeouts all favor one member. That member gains a term in about three

@@ -106,10 +106,10 @@ export class ExecutionSource {
   /** Like {@link observe}, but first saves the state if the action was interesting. */
   readonly observeAndSave: Observer = (nemesis) => {
     if (nemesis.execution.violated === null) {
-      const { difference, rarity, mayBreakAuxiliaryInvariant: isRisky } = this.watcher;
+      const { difference, rarity, mayBreakAuxiliaryInvariant } = this.watcher;
       if (difference !== null) this.unusualStates.addDifference(nemesis, difference);
       else if (rarity !== null) this.unusualStates.add(nemesis, rarity);
-      if (isRisky) this.saveIfRisky(nemesis);
+      if (mayBreakAuxiliaryInvariant) this.saveIfRisky(nemesis);
     }
     this.observe(nemesis);
   };

@@ -51,9 +51,7 @@ export interface RecordedViolation {
  */
 const stepsAfterFailure = 60_000;
 
-/**
- * How many more steps to take after a violation that clients can see, in the hope of a smaller example.
- */
+/** How many more steps to take after a violation that clients can see, in the hope of a smaller example. */
 const stepsAfterVisibleViolation = 10_000;
 
 export class FailureCollector {

@@ -33,6 +33,7 @@ const maxLateTrials = 3;
 /** Returns the first trial that violates an invariant, or else the execution itself. */
 export function runGuidedExecution(source: ExecutionSource): ModelNemesis {
   const { random, riskyStates, unusualStates } = source;
+  // Usually resume a saved state, either a risky or an unusual one.
   const saved =
     riskyStates.size > 0 && random.chance(evenChancePercent) ? riskyStates : unusualStates;
   const resumes = saved.size > 0 && random.chance(highChancePercent);

@@ -38,9 +38,7 @@ function isInvisible(before: NodeState, after: NodeState, sent: readonly Message
   return isUnchanged && after.disk === before.disk && !sent.some(castsVote);
 }
 
-/**
- * Returns a member's step in the form that invariants read, or null if it cannot affect any of them.
- */
+/** Returns a member's step in the form that invariants read, or null if it cannot affect any of them. */
 export function observeMemberStep(
   before: Member,
   after: Member,

@@ -77,9 +77,7 @@ interface Checkpoint {
   tries: number;
 }
 
-/**
- * Each walk gives each class of steps a random one of these weights. Collisions always get the highest.
- */
+/** Each walk gives each class of steps a random one of these weights. Collisions always get the highest. */
 const weights = [0.1, 1, 10];
 const collisionWeight = 10;
 

@@ -103,9 +103,7 @@ export class SavedStates {
     if (extraActions < maxExtraActions) states[slot] = nemesis.fork();
   }
 
-  /**
-   * Picks a random kind, then the less used of two of its groups, and then one of that group's states.
-   */
+  /** Picks a random kind, then the less used of two of its groups, and then one of that group's states. */
   pick(): ModelNemesis {
     const { random } = this;
     const groups = [...random.pick([...this.#kinds.values()]).values()];

@@ -26,9 +26,7 @@ import { isRare, isWithin } from "./nemesis/network.ts";
 /** We try several elections, because the first ones may only raise the candidate's term. */
 const electionsPerTrial = 3;
 
-/**
- * Limits the old messages that a trial delivers, and the messages that it delivers in response to one.
- */
+/** Limits the old messages that a trial delivers, and the messages that it delivers in response to one. */
 const maxTrialMessages = 8;
 
 /**
@@ -130,9 +128,7 @@ export function tryMinorityRead(nemesis: ModelNemesis, observer: Observer): Mode
   return trial.execution.violated === null ? null : trial;
 }
 
-/**
- * Gives a member a read, and delays all messages to `group`. Returns whether the read is served anyway.
- */
+/** Gives a member a read, and delays all messages to `group`. Returns whether the read is served anyway. */
 function readWithout(trial: ModelNemesis, reader: NodeId, group: readonly NodeId[]): boolean {
   trial.network.delayPending();
   trial.act("read", reader);

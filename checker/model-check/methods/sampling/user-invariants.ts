@@ -65,9 +65,7 @@ export class UserInvariantMonitor {
   }
 }
 
-/**
- * Lists the messages to a member that have not arrived yet, and have not exceeded the maximum delay.
- */
+/** Lists the messages to a member that have not arrived yet, and have not exceeded the maximum delay. */
 function buildInbox({ lastTaken, clocks }: ViewedState, id: NodeId): InFlightMessage[] {
   const delivered = new Set<Message>();
   const undelivered: Message[] = [];

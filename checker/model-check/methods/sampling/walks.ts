@@ -2,7 +2,7 @@
  * Takes a weighted random walk through the model: in each state, it picks one of the enabled steps.
  *
  * Unlike the guided search (random-search.ts), it does not aim at any violation. The weights only keep
- * the cluster busy with normal work. For example, a delivery is 24 times as likely as a crash.
+ * the cluster busy with normal work. For example, a delivery has 24 times the weight of a crash.
  */
 
 import { memoize, sumBy } from "es-toolkit";
@@ -26,15 +26,21 @@ const weights: Partial<Record<Kind, number>> = {
 const biases = [0.01, 0.1, 1, 1, 3];
 
 /** A class is a kind of action, with the type of its message or else the role of its member. */
-const classify = ({ action, before }: ClusterStep): string =>
-  `${action.kind} ${"message" in action ? action.message.type : before.localStates[action.member - 1]!.node.role}`;
+function classify({ action, before }: ClusterStep): string {
+  if ("message" in action) return `${action.kind} ${action.message.type}`;
+  const { role } = before.localStates[action.member - 1]!.node;
+  return `${action.kind} ${role}`;
+}
 
 /** Extends a path until it has `length` steps or none is enabled, and yields each new step. */
 export function* walkRandomly(path: Path, random: Random, length: number): Generator<ClusterStep> {
   const drawWeight = ({ action }: ClusterStep) => (weights[action.kind] ?? 1) * random.pick(biases);
+  // A class keeps its random bias for the whole walk.
   const weigh = memoize(drawWeight, { getCacheKey: classify });
   while (path.steps.length < length) {
     const enabled = path.listEnabled();
+
+    // Pick a point in the total weight, and find the step whose share contains it.
     let rest = random.drawFraction() * sumBy(enabled, weigh);
     const step = enabled.find((each) => (rest -= weigh(each)) < 0) ?? enabled[0];
     if (step === undefined) return;

@@ -1,10 +1,12 @@
 /**
- * Estimates `RecoveryTime` from independent batches of simulated runs.
+ * Estimates `RecoveryTime`, the time until a cluster has a stable leader, from independent batches of
+ * simulated runs.
  *
- * Long recoveries are rare, so runs are *split*: whenever few runs of a batch are still going, each is
- * replaced by two copies of half its weight. For example, once only 50 of 600 runs have no stable leader
- * yet, they become 100 runs that each count as 1 in 1,200. That leaves the mean and every chance
- * unbiased, and spends more of the work on the slow runs.
+ * Long recoveries are rare, so plain simulation would say little about the 99th percentile. We
+ * therefore *split* runs: whenever few runs of a batch are still going, each is replaced by two copies
+ * of half its weight. For example, once only 50 of 600 runs have no stable leader yet, they become 100
+ * runs that each count as 1 in 1,200. That leaves the mean and every probability unbiased, and spends
+ * more of the work on the slow runs.
  */
 
 import { range, sumBy, uniq } from "es-toolkit";
@@ -56,12 +58,12 @@ export const recoverySimulation: Method<RecoveryTimeProperty, LatencyScope> = {
       horizonMs: getHorizonMs(simulator),
       ...summarizeBatches(batches, simulator.tickMs, durationsMs),
     };
-    const doubts = listDoubts(sampled, simulator);
+    const reasons = listReasonsForUnknown(sampled, simulator);
     const notes = describeUnlinkedMembers(sampled, simulator);
     const findings = properties.map((property) => {
       const atLeast = estimate.atLeast.filter(({ ms }) => ms === property.atLeastMs).slice(0, 1);
-      const own = { ...estimate, atLeast };
-      return weaken({ property, verdict: "estimated", estimate: own, notes }, doubts);
+      const ownEstimate = { ...estimate, atLeast };
+      return weaken({ property, verdict: "estimated", estimate: ownEstimate, notes }, reasons);
     });
     return { findings, searches };
   },
@@ -69,25 +71,34 @@ export const recoverySimulation: Method<RecoveryTimeProperty, LatencyScope> = {
 
 const getHorizonMs = ({ timeoutMs }: Simulator): number => horizonTimeouts * timeoutMs;
 
-/** Lists the reasons why the figures alone would mislead. Any of them makes the result unknown. */
-function listDoubts({ batches, stopReason }: SampledBatches, simulator: Simulator): Reason[] {
-  const doubts: Reason[] = [];
+/** Lists the reasons why the estimate alone would mislead. Any of them makes the result unknown. */
+function listReasonsForUnknown(
+  { batches, stopReason }: SampledBatches,
+  simulator: Simulator,
+): Reason[] {
+  const reasons: Reason[] = [];
   if (stopReason !== null)
-    doubts.push({ kind: "methodStopped", method: "simulation", limit: stopReason });
+    reasons.push({ kind: "methodStopped", method: "simulation", limit: stopReason });
 
   const samples = batches.flat();
   const count = sumBy(samples, ({ ms }) => Number(ms === Infinity));
   const horizonMs = getHorizonMs(simulator);
-  if (count > 0) doubts.push({ kind: "unrecoveredRuns", count, runs: samples.length, horizonMs });
+  if (count > 0) reasons.push({ kind: "unrecoveredRuns", count, runs: samples.length, horizonMs });
 
   // A leader that ignores a rejoining member is stable after 0 s, which would look like the best result.
   const ignored = samples.find(({ leftOut }) => leftOut?.hasLinkToLeader)?.leftOut;
   if (ignored)
-    doubts.push({ kind: "leftOutMember", member: simulator.cluster.members[ignored.id - 1]!.name });
-  return doubts;
+    reasons.push({
+      kind: "leftOutMember",
+      member: simulator.cluster.members[ignored.id - 1]!.name,
+    });
+  return reasons;
 }
 
-/** No version of Raft can tell a member about a leader to which it has no link, so that is only worth a note. */
+/**
+ * Notes the members whose link to the leader is broken. No version of Raft could tell them about it, so
+ * they do not make the result unknown.
+ */
 function describeUnlinkedMembers({ batches }: SampledBatches, { cluster }: Simulator): string[] {
   const names = batches
     .flat()
@@ -112,17 +123,23 @@ interface SampledBatches {
 
 const minBatchSize = 16;
 const maxBatchSize = 1000;
+/** The number of steps that a batch should take. `chooseBatchSize` derives the number of runs from it. */
 const stepsPerBatch = 100_000;
 
-const usualBatches = 20;
-/** More batches tighten the upper bound of a chance that is too small to measure. */
+const defaultBatchCount = 20;
+/** More batches tighten the upper bound on a probability that is too small to measure. */
 const batchesForRareDuration = 40;
-/** A new state costs as much as hundreds of steps, so beyond this many, the fewest batches must do. */
+/**
+ * Computing a new state costs as much as hundreds of cached steps. Beyond this many states, we stop at
+ * `minBatches`.
+ */
 const affordableStates = 50_000;
 
 /**
- * @param longestMs - The longest time whose chance of being reached must be estimated, or 0.
- * @param effort - The size of a batch, as a fraction of its usual size.
+ * Simulates batches until there are enough, or a limit is reached.
+ *
+ * @param longestMs - The longest recovery time whose probability must be estimated, or 0.
+ * @param effort - Scales the size of a batch. 1 is the default size.
  */
 async function sampleBatches(
   simulator: Simulator,
@@ -134,7 +151,7 @@ async function sampleBatches(
   const countWantedBatches = (): number => {
     if (simulator.graph.size >= affordableStates) return minBatches;
     if (isRarelyReached(batches, longestMs)) return batchesForRareDuration / Math.min(1, effort);
-    return usualBatches;
+    return defaultBatchCount;
   };
   try {
     const batchSize = await chooseBatchSize(simulator, effort, limits);
@@ -157,16 +174,16 @@ async function chooseBatchSize(simulator: Simulator, effort: number, limits: Lim
   const idleTicks = sumBy(pilot, ({ ms }) => (ms === Infinity ? horizonTicks : 0));
   const pilotCost = Math.max(simulator.steps, idleTicks);
 
-  const affordable = Math.min(maxBatchSize, (minBatchSize * stepsPerBatch) / pilotCost);
-  return Math.max(minBatchSize, Math.round(effort * affordable));
+  const affordableSize = Math.min(maxBatchSize, (minBatchSize * stepsPerBatch) / pilotCost);
+  return Math.max(minBatchSize, Math.round(effort * affordableSize));
 }
 
 // One batch
 
 /**
- * Simulates `size` runs side by side, one tick at a time.
+ * Simulates `size` runs side by side, one tick at a time, and splits the slow ones.
  *
- * @param splitUntilMs - The longest time whose chance of being reached must be estimated, or 0.
+ * @param splitUntilMs - The longest recovery time whose probability must be estimated, or 0.
  */
 export async function simulateBatch(
   simulator: Simulator,
@@ -198,9 +215,9 @@ export async function simulateBatch(
 }
 
 /**
- * Returns the fraction of a batch that may still be going when it is split again, or 0 for never. The
- * first splits serve the 99th percentile. The later ones serve a rare duration, whose chance needs only
- * one digit.
+ * Returns the fraction of a batch at which its remaining runs are split again, or 0 for never. The
+ * first three splits give enough runs for the 99th percentile. The later ones serve a rare duration,
+ * whose probability needs only one digit.
  */
 function getSplitThreshold(splitsSoFar: number, awaitsRareDuration: boolean): number {
   if (splitsSoFar < 3) return 1 / 12;

@@ -1,12 +1,13 @@
 /**
  * Simulates a cluster on a network with latency, until it has a stable leader.
  *
- * The exhaustive searches say how long a recovery can take at worst. A simulation says how long it usually
- * takes. Its runs are timed ones (timed-run.ts) that begin in the scenario's initial state, and meet no further
- * fault.
+ * The exhaustive searches say how long a recovery can take at worst, and a simulation says how long it
+ * usually takes. For example, a run begins just after the leader has crashed, and ends with a new one
+ * elected after 1.3 s. Runs are discrete-event simulations (timed-run.ts) from the scenario's initial
+ * state, with no further faults.
  *
- * The members' steps come from a graph that stores each of them once (steps.ts). A timeout is drawn only when it
- * may expire, so two copies of a run soon diverge. recovery-time.ts relies on that.
+ * The members' steps come from a cache (steps.ts). A random timeout is chosen only when it may expire,
+ * so two copies of a run soon diverge. recovery-time.ts relies on that.
  */
 
 import { withoutStateSpaceReductions } from "#checker/core/exhaustive/reductions.ts";
@@ -49,6 +50,7 @@ export const computeLatencyRange = (meanMs: number): LatencyRange => [
   Number((1.5 * meanMs).toPrecision(12)),
 ];
 
+/** A member that knows of no leader, although the cluster has a stable one. */
 export interface LeftOutMember {
   readonly id: NodeId;
   readonly hasLinkToLeader: boolean;
@@ -67,9 +69,9 @@ export class Simulator {
   /** The rule for quorums that a module declares, if any. */
   readonly quorum: QuorumRule | undefined;
   /**
-   * Whether nothing can depose a new leader once every member follows it, so that a run may end there.
-   * That is so with the built-in rules and intact links, if a round trip and two ticks fit into an
-   * election timeout: heartbeats then reset every timer in time, and their responses pass every
+   * True if nothing can make a new leader step down once every member follows it, so that a run may end
+   * there. That holds with the built-in rules and intact links, if a round trip and two ticks fit into
+   * an election timeout: heartbeats then reset every timer in time, and their responses pass every
    * quorum check.
    */
   readonly keepsFollowedLeader: boolean;
@@ -116,13 +118,14 @@ export class Simulator {
   }
 }
 
+/** One simulated run, with the counts of its campaigns and step-downs. */
 export class SimulatedRun extends TimedRun<SimulatedStep> {
   /** The time of the last election, or null if there was none. */
   electedMs: number | null = null;
   campaignsUntilElection = 0;
   stepDowns = 0;
 
-  /** The place of each member in the graph. */
+  /** Each member's current state in the step cache. */
   readonly #states: LinkedState[];
   #campaigns = 0;
   /** The last time at which a member became leader, or ceased to be one. */
@@ -187,11 +190,11 @@ export class SimulatedRun extends TimedRun<SimulatedStep> {
     if (outcomes.length === 0) return null;
     const step = drawOutcome(outcomes, simulator.drawFraction);
     this.#states[action.member - 1] = step.next;
-    if (step.effects !== null) this.#count(before.member, step.member, step.effects);
+    if (step.effects !== null) this.#recordEffects(before.member, step.member, step.effects);
     return step;
   }
 
-  #count(
+  #recordEffects(
     before: Member,
     after: Member,
     { campaigns, isElected, isDeposed }: RaftStepEffects,
@@ -202,8 +205,8 @@ export class SimulatedRun extends TimedRun<SimulatedStep> {
     this.#campaigns += campaigns;
     if (isDeposed) this.stepDowns += 1;
 
-    const leavesOffice = before.node.role === "leader" && after.node.role !== "leader";
-    if (isElected || leavesOffice) this.#leaderChangedMs = this.now * simulator.tickMs;
+    const stopsLeading = before.node.role === "leader" && after.node.role !== "leader";
+    if (isElected || stopsLeading) this.#leaderChangedMs = this.now * simulator.tickMs;
     if (isElected) {
       this.electedMs = this.#leaderChangedMs;
       this.campaignsUntilElection = this.#campaigns;

@@ -1,12 +1,14 @@
 /**
- * Estimates statistics of the recovery time, with 95 % confidence intervals.
+ * Estimates statistics of the recovery time, such as its mean and 99th percentile, with 95 % confidence
+ * intervals.
  *
- * A simulation gives several batches of runs. To see more of the slow runs, it *splits* them into copies of
- * lower weight (recovery-time.ts).
+ * The input is several batches of simulated runs. To see more slow runs, the simulation splits them
+ * into copies of lower weight (recovery-time.ts). Those copies are correlated, so the usual formulas
+ * for independent runs would give intervals that are too narrow.
  *
- * The copies of a split run are correlated, but batches are independent, so every interval comes
- * from the spread between batches (the method of batch means). Such intervals are approximate: they
- * cannot allow for a way to begin a recovery that is too rare to be in any batch.
+ * But the batches are independent, so every interval comes from the spread between them (the method of
+ * batch means). Such intervals are approximate: they cannot allow for a start of the recovery that is
+ * too rare to occur in any batch.
  */
 
 import { clamp, mean, sumBy } from "es-toolkit";
@@ -31,7 +33,12 @@ type Batches = readonly (readonly Sample[])[];
 /** Fewer batches say too little about their spread. */
 export const minBatches = 5;
 
-/** @param durationsMs - The times for which to estimate the chance that a recovery takes at least so long. */
+/**
+ * Computes all statistics of the recovery time.
+ *
+ * @param durationsMs - For each of these times, we estimate the probability that a recovery takes at
+ *   least that long.
+ */
 export function summarizeBatches(
   batches: Batches,
   tickMs: number,
@@ -77,18 +84,22 @@ function computeDistribution(
   return [...byTicks].map(([ticks, probability]) => [ticks, Math.min(1, probability)]);
 }
 
+/** Estimates the weighted mean of `measure`, with a Student's t interval over the batches' means. */
 function estimateMean(batches: Batches, measure: (sample: Sample) => number): Estimate {
   const means = batches.map((batch) => sumBy(batch, (sample) => sample.weight * measure(sample)));
   const value = mean(means);
-  const freedom = means.length - 1;
-  const variance = sumBy(means, (each) => (each - value) ** 2) / freedom;
+  const degreesOfFreedom = means.length - 1;
+  const variance = sumBy(means, (each) => (each - value) ** 2) / degreesOfFreedom;
   // This is within 1 % of the quantile of Student's t, from 4 degrees of freedom on.
-  const t = 1.96 + 2.4 / freedom + 3.3 / freedom ** 2;
+  const t = 1.96 + 2.4 / degreesOfFreedom + 3.3 / degreesOfFreedom ** 2;
   const margin = t * Math.sqrt(variance / means.length);
   return { value, low: Math.max(0, value - margin), high: value + margin };
 }
 
-/** An event that n independent runs do not show has a chance of less than this number over n. */
+/**
+ * If n independent runs do not show an event, its probability is below this number divided by n, with
+ * 97.5 % confidence.
+ */
 export const maxUnseenRuns = -Math.log(0.025);
 
 /**
@@ -111,9 +122,11 @@ export const isRarelyReached = (batches: Batches, minMs: number): boolean =>
   batches.filter((batch) => batch.some(({ ms }) => ms >= minMs)).length < 0.75 * batches.length;
 
 /**
- * Estimates the chance that a recovery takes at least `minMs`. Even if all batches agree, they may
- * have missed a few runs. If the time is rarely reached, those count as runs that were never split:
- * a rare event early in a run, such as a split vote, may be what leads there.
+ * Estimates the probability that a recovery takes at least `minMs`.
+ *
+ * Even if all batches agree, they may have missed a few such runs, so we widen the interval by their
+ * weight. If the time is rarely reached, we assume the full weight of an unsplit run. A rare event
+ * before the first split, such as a split vote, may be what leads there.
  */
 function estimateChance(batches: Batches, minMs: number): Estimate {
   const { value, high } = estimateMean(batches, ({ ms }) => Number(ms >= minMs));

@@ -1,8 +1,8 @@
 /**
- * Caches the steps of single members as a graph. A simulation takes millions of steps, but meets few distinct
- * states, so most of its steps only follow a link.
+ * Caches the steps of single members as a graph. A simulation takes millions of steps, but reaches few
+ * distinct states, so most steps only follow an edge that was already computed.
  *
- * For example, the tick of a follower whose timeout may expire has two links: to a candidate with a
+ * For example, the tick of a follower whose timeout may expire has two edges: to a candidate with a
  * probability of 0.1, and to a follower that has waited one tick longer with a probability of 0.9.
  */
 
@@ -32,11 +32,14 @@ import type { InputWithoutTimeoutDraws } from "#model/raft/inputs.ts";
 import type { Message } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
 
-/** The state of a member, with the outcomes of its actions that have been needed so far. */
+/** The state of a member, with the cached outcomes of the actions that it has taken so far. */
 export interface LinkedState {
   readonly member: Member;
   tick: readonly SimulatedStep[] | undefined;
-  /** By the message of a delivery, or else by the action as JSON. Many states only ever tick. */
+  /**
+   * The outcomes of all other actions, keyed by the delivered message or else by the action as JSON. It
+   * is created on demand, because many states only ever tick.
+   */
   others: Map<Message | string, readonly SimulatedStep[]> | undefined;
 }
 
@@ -48,7 +51,10 @@ export interface SimulatedStep extends Pick<MemberStep, "member" | "sent"> {
   readonly probability: number;
 }
 
-/** Draws one of the outcomes of an action. A certain one takes no random number. */
+/**
+ * Picks one of an action's outcomes by their probabilities. If there is only one, it uses no random
+ * number.
+ */
 export function drawOutcome<Outcome extends { readonly probability: number }>(
   outcomes: readonly Outcome[],
   drawFraction: () => number,
@@ -81,8 +87,8 @@ export function computeExpiryChance(cluster: ClusterTransitionSystem, node: Node
 }
 
 /**
- * Each leader adds a term to the logs, and a step takes time in proportion to those. A cluster that passes
- * the leadership on at every tick would have thousands before a run is given up.
+ * We give up after this many leaders. Each adds a term to the logs, which makes every step slower, and
+ * a cluster that changes its leader on every tick would have thousands before its run ends.
  */
 const maxNewTermsInLog = 100;
 
@@ -90,14 +96,14 @@ const computeMemberKey = createMemberKeyFunction(nodeStateKey, computeMessageKey
 
 export class StepGraph {
   /**
-   * The members by name. They draw their offsets and latencies in this order, so that a seed gives the
-   * same estimate however a scenario lists them.
+   * The members, sorted by name. Their random offsets and latencies are chosen in this order, so that a
+   * seed gives the same estimate however a scenario lists them.
    */
   readonly drawOrder: readonly NodeId[];
   readonly #maxTermsInLog: number;
   readonly #steps: StepCache;
   readonly #states = new Map<string, LinkedState>();
-  /** Makes equal messages the same object, by which a state finds its delivery. */
+  /** Makes equal messages the same object, so that they can be keys in `LinkedState.others`. */
   readonly #internMessage = memoize((message: Message) => message, {
     getCacheKey: computeMessageKey,
   });
@@ -107,7 +113,8 @@ export class StepGraph {
     readonly scenario: Scenario,
   ) {
     this.drawOrder = sortBy(cluster.members, ["name"]).map(({ node }) => node);
-    // This graph stores each step already. Only a module needs the model's cache, for its audits.
+    // This graph already stores each step, so the model's own cache would be redundant. A module still
+    // needs it, because it audits the module's steps.
     this.#steps =
       cluster.rules.module === undefined ? createUncachedSteps(cluster.memberRules) : cluster.steps;
     const initialTerms = cluster.initial[0].localStates.map(({ node }) => node.log.runs.length);
@@ -157,7 +164,10 @@ export class StepGraph {
     ];
   }
 
-  /** @param chance - The probability of the input, which is divided among its results. */
+  /**
+   * Lists the outcomes of a Raft input. `chance` is the input's probability, which is divided among
+   * them.
+   */
   #step(member: Member, input: InputWithoutTimeoutDraws, chance: number): SimulatedStep[] {
     if (chance === 0) return [];
     return this.#steps.outcomes(member.node, input).map(({ result, step, probability }) => {

@@ -128,9 +128,7 @@ export class MemberTimingAutomaton {
     return isProposal(this.#inputs.valueOf(input)) && this.#nodes.valueOf(node).role === "leader";
   }
 
-  /**
-   * Runs the step function, records the edges, and returns the transitions that are not suspicious.
-   */
+  /** Runs the step function, records the edges, and returns the transitions that are not suspicious. */
   readonly #transitions = memoizeByIds((source, inputId): readonly LocalTransition[] => {
     const node = this.#nodes.valueOf(source);
     const input = this.#inputs.valueOf(inputId);

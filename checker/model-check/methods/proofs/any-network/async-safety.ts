@@ -42,9 +42,7 @@ export interface AsyncSafetyRequest extends SamplingOptions {
   readonly properties: readonly ClusterInvariant[];
   /** How many entries a log may have beyond the longest initial one. */
   readonly maxEntries: number;
-  /**
-   * The initial state of `setup`, prepared with the same `maxEntries`. By default, all logs are empty.
-   */
+  /** The initial state of `setup`, prepared with the same `maxEntries`. By default, all logs are empty. */
   readonly start?: ScenarioStart;
   readonly step: ConcreteTimeoutStepFunction;
   readonly moduleCode?: ModuleCodeStatus | undefined;

@@ -148,9 +148,7 @@ function isIdleOrStepsDown(step: TranslatedStep, rules: RaftRules): boolean {
   return covers(stepWithoutOutput(asLeaderlessFollower(source, rules)), step);
 }
 
-/**
- * Tests whether the search delivers a message. Any other may do only what a node can do spontaneously.
- */
+/** Tests whether the search delivers a message. Any other may do only what a node can do spontaneously. */
 const isDeliveredBySearch = (message: Message): boolean =>
   message.term === currentTermPlaceholder && !isAssumedAlwaysInFlight(message);
 

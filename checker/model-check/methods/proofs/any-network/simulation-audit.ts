@@ -129,9 +129,12 @@ export class SimulationAudit {
       if (isJsonEqual(node.own, result.node.own)) continue;
       const raised =
         this.protocol.runGeneratedStep(raise(node), raise(input), rules).node.own ?? {};
-      const field = findKey(result.node.own ?? {}, (value, name) =>
-        [value].flat().some((n, i) => [raised[name]].flat()[i] === Number(n) + trialOffset),
-      );
+      // A field is a single value or an array, so we compare it element by element.
+      const hasRisen = (value: unknown, raisedValue: unknown): boolean => {
+        const raisedElements = [raisedValue].flat();
+        return [value].flat().some((n, i) => raisedElements[i] === Number(n) + trialOffset);
+      };
+      const field = findKey(result.node.own ?? {}, (value, name) => hasRisen(value, raised[name]));
       if (field !== undefined) return field;
     }
     return undefined;

@@ -77,9 +77,7 @@ export function createElectionModel(protocol: Protocol) {
     return listSteps(members[i]!).map((step) => applyCampaignerStep(election, step));
   }
 
-  /**
-   * Lists the successors in which one member replies. Of equal members, only the first need be tried.
-   */
+  /** Lists the successors in which one member replies. Of equal members, only the first need be tried. */
   const advance = (election: Election): Election[] =>
     uniqBy(election.others, toParticipantKey).flatMap((participant) =>
       listRoundTrips(election, participant),

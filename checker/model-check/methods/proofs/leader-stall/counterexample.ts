@@ -1,9 +1,11 @@
 /**
- * Turns a timeout in the cluster of two (see two-member-model.ts) into an election in the whole cluster.
+ * Builds a counterexample for a leader's stall. two-member-model.ts searches only a *pair*, the leader
+ * and one follower. If that follower can time out, this file turns its execution into an election in
+ * the whole cluster.
  *
- * Every follower takes the steps that the pair's one follower took. When the last of them times out, the
- * others have gone just as long without a heartbeat. Their leases have therefore expired, and they grant
- * its pre-vote. We then deliver the messages among the followers before those of the leader.
+ * Every follower takes the steps that the pair's one follower took. When the last of them times out,
+ * the others have gone just as long without a heartbeat. Their leases have therefore expired, and they
+ * grant its pre-vote. We then deliver the messages among the followers before those of the leader.
  */
 
 import { minBy } from "es-toolkit";
@@ -50,7 +52,10 @@ export function repeatDisruption(
   return recordViolation({ setup, cluster, path }, violation!);
 }
 
-/** Takes the counterparts of one action of the pair. Returns false if the model does not allow one. */
+/**
+ * Repeats one action of the pair in the whole cluster, once for each follower that it concerns. Returns
+ * false if the model does not allow that.
+ */
 function repeatAction(
   path: Path,
   action: ClusterAction,

@@ -30,7 +30,7 @@ export const leaderStallProof: Method = {
     const { states, disruption } = await searchPair(setup, leader, limits);
     const searches = [{ states, stopReason: null }];
     if (disruption === null) {
-      // No term, log or commit index ever changes, so each safety invariant holds as it did at the start.
+      // No term, log or commit index ever changes, so each safety invariant holds as it did initially.
       const findings = properties.map((property): Finding => ({
         property,
         verdict: "holds",
@@ -39,7 +39,8 @@ export const leaderStallProof: Method = {
       return { findings, searches };
     }
 
-    // One timeout says nothing about a higher limit, so those are left to the other methods.
+    // One timeout violates only a limit of 0 rounds or step-downs. Higher limits are left to the other
+    // methods.
     const findings = properties.flatMap((property) => {
       if (property.kind !== "counter" || property.bound!.max > 0) return [];
       const trace = repeatDisruption(setup, leader, disruption, property);

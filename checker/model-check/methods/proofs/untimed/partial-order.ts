@@ -58,7 +58,7 @@ export function listNecessaryEdges(cluster: UntimedCluster, state: UntimedState)
       return listStepsOf(
         cluster,
         state,
-        selectCentralAndItsReceivers(cluster, state, reduction.hub),
+        selectCentralAndItsReceivers(cluster, state, reduction.central),
       );
     case "oldestResponseFirst":
       return listOldestDeliveries(cluster, state);
@@ -100,8 +100,9 @@ function chooseReduction(cluster: UntimedCluster, state: UntimedState): Reductio
     return receiver === null ? { kind: "none" } : { kind: "receiverFirst", receiver };
   }
 
-  // Cases 2 and 3 assume that only the central member can get a write. They also rely on how the built-in rules handle
-  // a whole series of responses, which the tests of single steps cannot show for a user's module.
+  // Cases 2 and 3 assume that only the central member can get a write. They also rely on how the
+  // built-in rules handle a whole series of responses, which the tests of single steps cannot show for
+  // a user's module.
   const mayOthersGetWrite = state.budget.proposals > 0 && !cluster.omitsForwarding;
   if (mayOthersGetWrite || cluster.steps.isModule) return { kind: "none" };
   if (mayOldestResponseGoFirst(cluster, state, central)) return { kind: "oldestResponseFirst" };
@@ -130,8 +131,9 @@ function mayStartOtherExchange(
 }
 
 /**
- * Tests whether a partition of the central member may heal. The order of steps then matters, because a response that
- * is sent before the heal is lost, while the same response arrives if it is sent afterwards.
+ * Tests whether a partition of the central member may heal. The order of steps then matters, because a
+ * response that is sent before the heal is lost, while the same response arrives if it is sent
+ * afterwards.
  */
 const mayCentralReconnect = ({ members, budget }: UntimedState, central: number): boolean =>
   budget.heals > 0 && (budget.partitions > 0 || members[central]!.isolated);
@@ -139,17 +141,17 @@ const mayCentralReconnect = ({ members, budget }: UntimedState, central: number)
 /**
  * Case 1: finds a member that has a request waiting, and whose steps can precede all others.
  *
- * Only the central member sends to that member, and links are FIFO, so no other message can overtake the request.
- * Any execution can therefore be reordered to start with the receiver's step, and every member still
- * takes the same steps.
+ * Only the central member sends to that member, and links are FIFO, so no other message can overtake
+ * the request. Any execution can therefore be reordered to start with the receiver's step, and every
+ * member still takes the same steps.
  *
  * The reordering skips the states in which other members have moved and the receiver has not. If such a
  * state violates an invariant, the violation must still be visible after the receiver's step. So the step
  * must be *monotonic*: a leader stays unchanged, and any other member keeps its entries and its commits.
  *
  * A monotonic step may raise the receiver's term, which can hide a violation of LeaderCompleteness. But
- * only a leader other than the central member can be at fault then, and that leader already has its role and its log
- * in the present state.
+ * only a leader other than the central member can be at fault then, and that leader already has its
+ * role and its log in the present state.
  */
 function findFirstReceiver(
   cluster: UntimedCluster,
@@ -157,9 +159,9 @@ function findFirstReceiver(
   central: number,
 ): number | null {
   const { members, messages, budget } = state;
-  // If the central member crashes and restarts, an early response is lost, while a late response arrives. Both
-  // orders are equivalent only if the restarted central member ignores the response. The built-in rules do so
-  // unless the response has a higher term. Of a module, we cannot know.
+  // If the central member crashes and restarts, an early response is lost, while a late response
+  // arrives. Both orders are equivalent only if the restarted central member ignores the response. The
+  // built-in rules do so unless the response has a higher term. Of a module, we cannot know.
   const mayCentralRestart = budget.restarts > 0 && (budget.crashes > 0 || !members[central]!.up);
   if (mayCentralRestart && cluster.steps.isModule) return null;
   const centralTerm = members[central]!.node.term;
@@ -183,10 +185,10 @@ function findFirstReceiver(
 /**
  * Case 2: returns the members whose steps are explored while only responses are in flight.
  *
- * Until the central member takes a step, the other members can only fail or be repaired. Postponing those events
- * until after the central member's step changes nothing, with one exception. A member that restarts or reconnects
- * first receives what the central member sends in that step, and would otherwise miss it. The step may also be a
- * write, which the central member sends to everyone.
+ * Until the central member takes a step, the other members can only fail or be repaired. Postponing
+ * those events until after the central member's step changes nothing, with one exception. A member that
+ * restarts or reconnects first receives what the central member sends in that step, and would otherwise
+ * miss it. The step may also be a write, which the central member sends to everyone.
  */
 function selectCentralAndItsReceivers(
   cluster: UntimedCluster,

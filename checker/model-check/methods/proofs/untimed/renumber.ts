@@ -2,9 +2,10 @@
  * Renumbers the terms and log indexes of untimed states (model.ts), so that states which differ only
  * in those numbers become equal.
  *
- * For example, without PreVote two members can force each other to step down forever. Their terms are (5, 6), then
- * (7, 8), and so on, so no state ever repeats. Renumbered, all these states are one, and the model is
- * finite. With PreVote, renumbering still merges the states after different numbers of elections.
+ * For example, without PreVote two members can force each other to step down forever. Their terms are
+ * (5, 6), then (7, 8), and so on, so no state ever repeats. Renumbered, all these states are one, and
+ * the model is finite. With PreVote, renumbering still merges the states after different numbers of
+ * elections.
  *
  * ## Soundness
  *

@@ -21,9 +21,7 @@ import type { RaftRules } from "#model/raft/rules.ts";
 export interface Lease {
   /** The member to ask: the one with the lease, or a follower that forwards the read to it. */
   readonly contact: NodeId;
-  /**
-   * The read index that the client would get. The read is stale if a later entry has been committed.
-   */
+  /** The read index that the client would get. The read is stale if a later entry has been committed. */
   readonly index: number;
 }
 

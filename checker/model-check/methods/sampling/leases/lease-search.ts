@@ -71,15 +71,15 @@ export class LeaseSearch {
   runExecution(): ModelNemesis {
     this.#executions += 1;
     if (this.#executions % executionsPerRound === 0) this.#saved.clear();
-    const beginsAnew = this.#saved.size === 0 || this.source.random.chance(lowChancePercent);
-    return beginsAnew ? this.#beginAnew() : this.#resume();
+    const startsAfresh = this.#saved.size === 0 || this.source.random.chance(lowChancePercent);
+    return startsAfresh ? this.#beginExecution() : this.#resume();
   }
 
   /**
    * Starts a new execution with a few random operations, to produce leaders and memberships that
    * attacks can begin from.
    */
-  #beginAnew(): ModelNemesis {
+  #beginExecution(): ModelNemesis {
     const nemesis = new ModelNemesis(
       this.source.runners.pick(),
       this.source.random,
@@ -139,6 +139,7 @@ export class LeaseSearch {
     this.#saved.set(name, situation);
 
     const { states } = situation;
+    // Never skip a slot, so that the array has no holes.
     const slot = Math.min(states.length, this.source.random.drawInteger(statesPerKey));
     const replaced = states[slot];
     if (replaced === undefined || length < replaced.execution.length + maxExtraActions)

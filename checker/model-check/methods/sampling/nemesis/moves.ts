@@ -99,9 +99,7 @@ export function runRandomOperation(nemesis: ModelNemesis): void {
   return requestAndDeliver(nemesis, operation, member);
 }
 
-/**
- * Returns the probability, in percent, with which an operation targets a leader instead of any member.
- */
+/** Returns the probability, in percent, with which an operation targets a leader instead of any member. */
 function getLeaderPercent(operation: NemesisOperation): number {
   if (operation === "tick" || operation === "restart" || operation === "pauseApply")
     return lowChancePercent;

@@ -134,9 +134,9 @@ export class ModelNemesis {
   upgradeSome(): void {
     const { random, rules } = this;
     if (!isRollout(rules)) return;
-    for (const member of random
-      .shuffle(rules.members)
-      .slice(random.drawInteger(rules.members.length + 1)))
+    const shuffled = random.shuffle(rules.members);
+    const oldCount = random.drawInteger(rules.members.length + 1);
+    for (const member of shuffled.slice(oldCount))
       this.apply({ kind: "restart", member, draw: pickDraw(random), upgrades: true });
   }
 

@@ -21,9 +21,7 @@ import { allowsJointChanges } from "#model/raft/rules.ts";
 /** An operation that begins with a fault, a request or a timeout at one member (see requests.ts). */
 export type RequestOperation = Exclude<ClusterAction["kind"], ActionWithoutOperation> | "timeout";
 
-/**
- * The operations that combine actions in ways that rarely arise by chance. moves.ts dispatches them.
- */
+/** The operations that combine actions in ways that rarely arise by chance. moves.ts dispatches them. */
 const scriptedOperations = [
   "elect",
   "contest",

@@ -23,9 +23,7 @@ import {
 } from "./candidate.ts";
 import { listSimplifications, type CandidateChange } from "./simplifications.ts";
 
-/**
- * An execution longer than this first loses large blocks, of at least `minCoarseBlock` actions each.
- */
+/** An execution longer than this first loses large blocks, of at least `minCoarseBlock` actions each. */
 const maxShortLength = 600;
 const minCoarseBlock = 64;
 

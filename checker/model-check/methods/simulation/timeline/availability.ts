@@ -21,7 +21,8 @@ import type { FaultyRun } from "./faulty-run.ts";
 export function findCommittingLeader(run: FaultyRun, { quorum }: Simulator): Member | undefined {
   if (!run.members.some(acceptsWrites)) return undefined;
 
-  // The model's test of a quorum knows neither pauses nor short partitions.
+  // The model's quorum test knows neither pauses nor short partitions, so we present them as crashes
+  // and broken links.
   const members = run.members.map((member) =>
     isRunning(member) ? member : { ...member, up: false },
   );

@@ -45,7 +45,7 @@ export const timelineSimulation: Method<RecoveryTimeProperty, TimelineScope> = {
     const searches = [{ states: steps, stopReason, ...(panic !== null && { panic }) }];
     if (outcomes.length < minRuns) return { findings: [], searches };
 
-    const doubts: Reason[] =
+    const reasons: Reason[] =
       stopReason === null
         ? []
         : [{ kind: "methodStopped", method: "simulation", limit: stopReason }];
@@ -53,9 +53,12 @@ export const timelineSimulation: Method<RecoveryTimeProperty, TimelineScope> = {
     const recordsRun = scope.recordsRun && stopReason === null;
     const findings = properties.map((property, i) => {
       const estimate = summarizeOutcomes(outcomes, simulator, property);
-      const evidence = recordsRun &&
-        i === 0 && { trace: recordTimelineRun(simulator, selectTypicalRun(outcomes), property) };
-      return weaken({ property, verdict: "estimated", estimate, notes, ...evidence }, doubts);
+      // One recorded run is enough, so only the first property gets the trace.
+      const hasTrace = recordsRun && i === 0;
+      const evidence = hasTrace && {
+        trace: recordTimelineRun(simulator, selectTypicalRun(outcomes), property),
+      };
+      return weaken({ property, verdict: "estimated", estimate, notes, ...evidence }, reasons);
     });
     return { findings, searches };
   },

@@ -141,7 +141,10 @@ export class TimelineRun {
     this.#events.splice(position, 0, { at, action });
   }
 
-  /** A scenario that begins in the middle of a failure, such as leader-down, must not recover unmeasured. */
+  /**
+   * Returns a random length for the warm-up. It is 0 if the scenario begins in the middle of a failure,
+   * such as leader-down, because the cluster would otherwise recover before we measure.
+   */
   #drawWarmUpMs(): number {
     const { tickMs, timeoutMs, drawFraction } = this.simulator;
     const { members, network } = this.cluster;
