@@ -25,10 +25,13 @@ const minLimitMb = 200;
  */
 export function readMemoryLimitMb(): number {
   const given = process.env["QUORATE_MAX_MEMORY"];
-  if (given === undefined)
-    return Math.floor(
-      Math.min(process.constrainedMemory() || Infinity, totalmem()) / 2 / bytesPerMb,
-    );
+  if (given === undefined) {
+    // `constrainedMemory` is 0 if the process is not in a container with a limit.
+    const availableBytes = Math.min(process.constrainedMemory() || Infinity, totalmem());
+    return Math.floor(availableBytes / 2 / bytesPerMb);
+  }
+
+  // This accepts "800", "800MB" and "1.5 GiB". Any other text gives NaN, and so the error below.
   const [, amount, unit] = /^(\d+(?:\.\d+)?) ?(?:([mg])i?b?)?$/.exec(given.toLowerCase()) ?? [];
   const limitMb = Math.floor(Number(amount) * (unit === "g" ? 1024 : 1));
   if (limitMb >= minLimitMb) return limitMb;

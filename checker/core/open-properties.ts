@@ -46,13 +46,9 @@ function listNeeded({ properties, setup }: Problem, earlier: readonly MethodRun[
 
 /** Tests whether running `method` could improve on what the earlier runs have found about a property. */
 function canSayMore(method: Method, property: Property, earlier: readonly MethodRun[]): boolean {
-  if (
-    isFinallyRefuted(
-      property,
-      earlier.flatMap(({ findings }) => findings),
-    )
-  )
-    return false;
+  const allFindings = earlier.flatMap(({ findings }) => findings);
+  if (isFinallyRefuted(property, allFindings)) return false;
+
   const best = findBest(property, earlier);
   if (best === undefined) return true;
   // A limit is known to be exceeded. A search may still show by how much, but a proof cannot.

@@ -90,13 +90,13 @@ export function createArgumentReader<Config extends ModelConfig>(schemas: Record
  */
 export function toVariant(variant: ModelConfig["variant"]) {
   if (typeof variant === "string") return resolveVariant(variant);
+
   // Treat a bare step function, an imported namespace or a misspelled step as a module too, so that the
   // error message explains what a module must look like.
-  if (
+  const looksLikeModule =
     typeof variant === "function" ||
     ["step", "storage", "quorum", "timing", "variant"].some((field) => field in Object(variant)) ||
-    (hasFields(variant) && Object.values(readFields(variant, "variant")).some(isFunction))
-  )
-    return loadVariantModuleObject(variant, resolveVariant);
+    (hasFields(variant) && Object.values(readFields(variant, "variant")).some(isFunction));
+  if (looksLikeModule) return loadVariantModuleObject(variant, resolveVariant);
   return parseVariantDocument(variant);
 }

@@ -28,7 +28,10 @@ import { noTerm } from "#model/raft/ids.ts";
 import { isResponseType, type Message, type ResponseType } from "#model/raft/message.ts";
 import type { NodeState } from "#model/raft/node.ts";
 
-/** The responses that case 3 covers. A follower can yet start a pre-vote or a read. */
+/**
+ * The responses that case 3 covers. The other two are not covered, because a follower can still start a
+ * pre-vote or a read in its term.
+ */
 const isCovered: Record<ResponseType, boolean> = {
   MsgAppResp: true,
   MsgHeartbeatResp: true,

@@ -1,6 +1,6 @@
 /**
- * Numbers the dead terms of a state, which only old log entries still have. renumbering.ts defines the
- * term, and argues that this is sound.
+ * Numbers the dead terms of a state, which only old log entries still have. renumbering.ts defines
+ * "dead", and argues that this is sound.
  *
  * Dead terms are numbered 1, 2, 3 and so on. A term shares the number of the one before it if all its
  * entries come after that one's:

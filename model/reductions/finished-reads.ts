@@ -1,17 +1,20 @@
 /**
- * Ends an execution once none of its reads can be stale, in a search that checks only LinearizableReads. A read is
- * stale if it is served below its _floor_, the highest commit index at the time of its invocation.
+ * Ends an execution once none of its reads can be stale, in a search that checks only
+ * LinearizableReads. A read is stale if it is served below its _floor_, the highest commit index at the
+ * time of its invocation.
  *
- * With any rules, that is so once the budget for reads is spent and no read is pending. With the built-in rules
- * it is often clear much earlier. They serve a read at an index that a leader has copied from its own commit
- * index. That copy then waits in the leader's queue of pending reads, or travels in a MsgReadIndexResp. No step
- * lowers a commit index, since power losses are not covered. So no read will be served below the lowest of
+ * With any rules, that is so once the budget for reads is spent and no read is pending. With the
+ * built-in rules it is often clear much earlier. They serve a read at an index that a leader has copied
+ * from its own commit index. That copy then waits in the leader's queue of pending reads, or travels in
+ * a MsgReadIndexResp. No step lowers a commit index, since power losses are not covered. So no read
+ * will be served below the lowest of
  *
- *  1. the indexes in those queues and messages, and
- *  2. the commit indexes of the members that lead, or may yet do so.
+ * 1. the indexes in those queues and messages, and 2. the commit indexes of the members that lead, or
+ *    may yet do so.
  *
- * If that is at least each floor, and no further read can be invoked, no later state has a stale read. Nothing
- * here relies on Raft being correct: a deposed leader keeps the search going for as long as it lags behind.
+ * If that is at least each floor, and no further read can be invoked, no later state has a stale read.
+ * Nothing here relies on Raft being correct: an old leader keeps the search going for as long as it
+ * lags behind.
  */
 
 import type { Member } from "#model/cluster/member.ts";
@@ -30,7 +33,8 @@ export function createFinishedReadsTest(setup: ModelSetup): (state: ClusterState
     if (clients === undefined || left.reads !== 0) return false;
     const floor = Math.max(...clients.floors);
     if (floor === noIndex) return true;
-    // The report would say that no execution has a retry, if none got that far.
+    // Keep going until some execution has retried a read. Otherwise the report would wrongly say that
+    // none can.
     const hasYetToRetry = readRetries > 0 && left.readRetries === readRetries;
     if (!copiesCommit || hasYetToRetry) return false;
 

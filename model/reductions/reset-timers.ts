@@ -1,15 +1,16 @@
 /**
- * Resets an election timer in advance if a message in flight is about to reset it, which merges
- * states that differ only in that timer. It applies if every message arrives before its receiver's
+ * Resets an election timer in advance if a message in flight is about to reset it, which merges states
+ * that differ only in that timer. For example, a follower with a heartbeat in its inbox behaves the
+ * same whether its timer is at 1 or at 3. It applies if every message arrives before its receiver's
  * next tick.
  *
- * Until that tick, the timer is read only to decide whether the leader lease has expired, so it is
- * left alone if it has. The step function confirms each case: the message must lead to the same
- * state with and without the early reset. Another message may be delivered first and prevent the
- * reset, but only in one of two ways:
- * - It changes the member's term or role, which also restarts the timer and draws a new timeout.
- * - It renews a follower's lease or takes its vote, so that a vote request is refused. That
- *   restarts the timer but keeps the timeout, so a follower keeps its timeout for a vote request.
+ * Until that tick, the timer is read only to decide whether the leader lease has expired, so it is left
+ * alone if it has. The step function confirms each case: the message must lead to the same state with
+ * and without the early reset. Another message may be delivered first and prevent the reset, but only
+ * in one of two ways:
+ * - It changes the member's term or role, which also restarts the timer and chooses a new timeout.
+ * - It renews a follower's lease or takes its vote, so that a vote request is refused. That restarts
+ *   the timer but keeps the timeout, so a follower keeps its timeout for a vote request.
  */
 
 import { nodeStateKey } from "#model/cluster/keys/state-keys.ts";

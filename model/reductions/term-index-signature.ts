@@ -92,7 +92,7 @@ export function createTermIndexSignatureFunction(
 ): (member: Member) => string {
   const abstractsCommits = abstracted === "termsAndCommits";
 
-  // A search meets each node and message in many members, so their signatures are computed only once.
+  // A search sees each node and message in many members, so their signatures are computed only once.
   // Equal signatures get the same ID, and a member's string is cached under the IDs of its parts.
   const partsById: TermIndexSignature[] = [];
   const idOf = memoize((part: TermIndexSignature) => partsById.push(part) - 1, {

@@ -7,7 +7,10 @@ interface Entry {
   readonly index: number;
 }
 
-/** A member that a violation is about, with what it does or has done. An invariant names it, and a page marks it. */
+/**
+ * A member's part in a violation, such as "n1 leads term 5". An invariant lists these, and an HTML
+ * report highlights them.
+ */
 export type InvolvedMember = { readonly member: NodeId } & (
   | { readonly kind: "leads" | "isInTerm" | "fallsBack" | "losesVote"; readonly term: number }
   | { readonly kind: "votes"; readonly term: number; readonly vote: NodeId }

@@ -1,6 +1,9 @@
 /**
- * Converts between the model, which numbers its members from 1, and traces, which name them. One
- * rule serves values, types and schemas: a field refers to members if it is in `memberFields`.
+ * Converts between the model, which numbers its members from 1, and traces, which name them. For
+ * example, `{ vote: 2, lead: 0 }` becomes `{ vote: "mn-1", lead: null }`.
+ *
+ * A member's number is a number like any other, so only the name of its field identifies it: a field
+ * refers to members if it is in `memberFields`. That one rule converts values, types and schemas.
  */
 
 import { isPlainObject, mapKeys, mapValues } from "es-toolkit";

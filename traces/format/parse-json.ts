@@ -1,4 +1,10 @@
-/** Parses untrusted JSON. */
+/**
+ * Parses untrusted JSON, with errors that a user can act on:
+ *
+ *     invalid JSON at line 4, column 3: JSON has no comments.
+ *
+ * It also rejects what could crash or confuse later code: extreme nesting, and the key `__proto__`.
+ */
 
 import { attempt, lowerCase } from "es-toolkit";
 import { printParseErrorCode, visit, type JSONVisitor } from "jsonc-parser";
@@ -33,7 +39,7 @@ const stripByteOrderMark = (text: string): string => text.replace(/^\ufeff/, "")
 export const findRepeatedKeyError = (json: string): string | null =>
   findError(stripByteOrderMark(json), { allowsRepeatedKeys: false });
 
-/** Ends a visit, which would otherwise go on after an error. */
+/** Thrown to stop the parser at the first error. It would otherwise go on. */
 class FirstError extends Error {}
 
 /** Describes the first error in a text with its line and column, or returns null. */

@@ -1,6 +1,10 @@
 /**
- * Defines a template for each log line of etcd's Raft library. The same template is used to print
- * the line and to parse it.
+ * Defines a template for each log line of etcd's Raft library. The same template is used to print the
+ * line and to parse it (see line-template.ts). For example, the event `becameLeader` is logged as:
+ *
+ *     4bc7141c11bf71da became leader at term 152
+ *
+ * Where a release changed the wording, there is one template for each version.
  */
 
 import type { RaftEvent, RaftEventKind } from "#model/raft/events.ts";

@@ -1,3 +1,9 @@
+/**
+ * Converts a scenario to the JSON file that a user could have written for it. The user can then edit
+ * that file, or pass it to `--scenario`, for example to check a fix from the state in which an outage
+ * began.
+ */
+
 import { initialStatesByScenario } from "#model/cluster/scenarios/built-in-states.ts";
 import {
   listScenarioConfChanges,
@@ -18,7 +24,7 @@ export function listNamedChanges(scenario: Scenario) {
   );
 }
 
-/** Returns a file that spells out a built-in scenario or a generated start. */
+/** Returns a file that spells out a built-in scenario or a generated initial state. */
 export function toScenarioFile(scenario: Scenario): ScenarioFile {
   const identities = listScenarioMembers(scenario);
   const names = identities.map(({ name }) => name);

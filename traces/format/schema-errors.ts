@@ -1,5 +1,5 @@
 /**
- * Validates a value against a JSON schema, and words the error for a user. Ajv's own message, such as
+ * Validates a value against a JSON schema, and formats the error for a user. Ajv's own message, such as
  * "must NOT have additional properties", names neither the mistake nor its place. Ours do:
  *
  *     budgets: unknown field "crashs"; did you mean "crashes"?
@@ -21,9 +21,10 @@ import { suggestSimilarNames } from "#traces/util/suggest.ts";
  */
 const getValidator = memoize((schema: object): ValidateFunction => {
   const options = { strict: true, strictRequired: false, allowUnionTypes: true, verbose: true };
-  // A test validates the schemas themselves, and a validator runs too seldom to repay its optimization.
-  const shortcuts = { validateSchema: false, meta: false, code: { optimize: false } };
-  return new Ajv2020({ ...options, ...shortcuts }).compile(schema);
+  // Skip Ajv's own checks and optimizations. A test validates the schemas, and each validator runs only
+  // a few times.
+  const forFastCompilation = { validateSchema: false, meta: false, code: { optimize: false } };
+  return new Ajv2020({ ...options, ...forFastCompilation }).compile(schema);
 });
 
 /**
@@ -45,7 +46,7 @@ export function findSchemaError(
     : describeSchemaError(validate.errors!.at(-1)!, value, root, formatName);
 }
 
-/** Words an error for {@link findSchemaError}. Its validator must have the `verbose` option. */
+/** Formats an error for {@link findSchemaError}. Its validator must have the `verbose` option. */
 export function describeSchemaError(
   error: ErrorObject,
   value: unknown,

@@ -1,4 +1,9 @@
-/** Gives each step of an execution its time. The model's states hold only relative clocks. */
+/**
+ * Computes the time of each step of an execution.
+ *
+ * A state of the model holds only how far each clock is ahead of the slowest one, or else no state
+ * would ever repeat. A trace should say "at 1.5 s", so we count each member's ticks along the path.
+ */
 
 import type { SearchConfig } from "#model/cluster/config.ts";
 import { untilResumed, type Member } from "#model/cluster/member.ts";

@@ -1,6 +1,9 @@
-/** Lists the kinds of a trace's events. Every page needs them, and must not load the schemas to get them. */
+/**
+ * Lists the kinds of a trace's events. This is a separate file so that an HTML report need not bundle
+ * the schemas.
+ */
 
-/** An event that tells several of these has the first. traces/README.md describes them. */
+/** An event that matches several kinds gets the earliest in this list. traces/README.md describes them. */
 export const traceEventKinds = [
   "faultsStopped",
   "panicked",

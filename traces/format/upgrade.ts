@@ -1,13 +1,19 @@
 /**
- * Rewrites a trace of an earlier version in the current one, so that it still replays. The file has not been
- * validated yet. Whatever is malformed is therefore left as it is, for the schema to report.
+ * Migrates a trace of an earlier format version to the current one, so that users' saved traces still
+ * replay. For example, version 4 counted steps from 0, and version 5 counts them from 1.
+ *
+ * The file has not been validated yet. Whatever is malformed is therefore left as it is, for the schema
+ * to report.
  */
 
 import { isPlainObject, mapKeys, mapValues, omit } from "es-toolkit";
 
 type Fields = Record<string, unknown>;
 
-/** Returns any other value unchanged. The messages of version 3 still need their IDs afterwards. */
+/**
+ * Migrates a trace, and returns any other value unchanged. The caller must still add message IDs to one
+ * of version 3.
+ */
 export function upgradeTrace(json: unknown): unknown {
   if (!isPlainObject(json)) return json;
   if (json["version"] === 3) return pinReleases(upgradeVersion4(upgradeVersion3(json)));
@@ -15,8 +21,9 @@ export function upgradeTrace(json: unknown): unknown {
 }
 
 /**
- * "etcd-3.5" stands for the latest patch, and 3.5.36 changed a rule. A trace without that rule gets the name of a
- * patch that has its rules, or it would be refused for misusing a built-in name.
+ * Gives an old trace of "etcd-3.5" the name of an exact patch release. That name stands for the latest
+ * patch, and 3.5.36 changed a rule. A trace without that rule would now be rejected for misusing a
+ * built-in name.
  */
 function pinReleases(trace: Fields): Fields {
   const pinned = pinRelease(trace, "variant");
@@ -40,7 +47,10 @@ const upgradeVersion3 = (trace: Fields): Fields => ({
   ),
 });
 
-/** Version 4 counted steps from 0. Its events lack fields, and are derived anew where they are needed. */
+/**
+ * Version 4 counted steps from 0. Its events lack some fields, so we drop them. They are derived again
+ * when needed.
+ */
 function upgradeVersion4({ events, ...trace }: Fields): Fields {
   const upgraded: Fields = {
     ...trace,
@@ -68,7 +78,10 @@ const upgradeStep = ({ index, ...step }: Fields): Fields => ({
   ...mapKeys(step, (_, name) => (name === "log" ? "logLines" : name)),
 });
 
-/** A lasso of version 4 has a second iteration of its cycle, which a replay takes by itself. */
+/**
+ * Removes the second iteration of a lasso's cycle, which version 4 stored. A replay now takes it by
+ * itself.
+ */
 function endWithCycle(trace: Fields): Fields {
   const { claim, steps } = trace;
   if (!isPlainObject(claim) || !isPlainObject(claim["cycle"]) || !Array.isArray(steps))
@@ -87,7 +100,7 @@ function endWithCycle(trace: Fields): Fields {
 const renumberStep = (fields: Fields): Fields =>
   "step" in fields ? { ...fields, step: toStepNumber(fields["step"]) } : fields;
 
-/** The index null stood for the initial state. */
+/** Converts a step's index to its number. The index null stood for the initial state. */
 function toStepNumber(index: unknown): unknown {
   if (index === null) return 0;
   return typeof index === "number" ? index + 1 : index;

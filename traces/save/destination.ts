@@ -2,7 +2,7 @@
  * Reads the value of `--out`, which means the same for every command:
  *
  *     report         a folder, which gets all files of the command
- *     report.html    only the page
+ *     report.html    only the HTML report
  *     trace.json     only the trace
  *     -              standard output
  *
@@ -15,7 +15,10 @@ import { tryStat } from "#traces/util/files.ts";
 import { formatList } from "#traces/util/format.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 
-/** Other endings belong to the name of a folder, as in etcd-3.6. The first that matches counts. */
+/**
+ * The file extensions that we recognize. The first match counts. Any other is part of a folder's name,
+ * as in etcd-3.6.
+ */
 const kindsByEnding = {
   ".html": "html",
   ".htm": "html",
@@ -25,7 +28,7 @@ const kindsByEnding = {
   ".json": "json",
   ".xml": "xml",
   ".log": "log",
-  // Whoever names one of these expects a file too.
+  // We cannot write these formats, but a user who names one expects a file, and not a folder.
   ".txt": "other",
   ".md": "other",
   ".csv": "other",
@@ -37,7 +40,10 @@ const kindsByEnding = {
 export type DestinationKind =
   (typeof kindsByEnding)[keyof typeof kindsByEnding] | "folder" | "stdout" | "device";
 
-/** Tests whether a path must be written in place. /dev/stdout must, even if it leads to a file. */
+/**
+ * Tests whether a path must be written in place instead of replaced. That includes /dev/stdout, even if
+ * it is redirected to a file.
+ */
 export function isDevice(path: string): boolean {
   const stats = tryStat(path);
   return /^\/dev\/(std|fd\/)/.test(path) || (!!stats && !stats.isFile() && !stats.isDirectory());

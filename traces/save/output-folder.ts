@@ -20,14 +20,20 @@ import { UsageError } from "#traces/util/usage-error.ts";
 import { createWriteError, ensureDirectory } from "./atomic.ts";
 import { clearFile, isOwnFile, saveFiles, type FileTexts } from "./save-files.ts";
 
-/** Create it when the command begins. It changes nothing on disk until `clear` or `save` is called. */
+/**
+ * The folder to which a command saves. Create it when the command begins. Only `clear` and `save`
+ * change the disk.
+ */
 export class OutputFolder {
   #path: string;
   readonly #isDefault: boolean;
   /** The version of each file that was there at first, or that this command has saved. */
   readonly #versions = new Map<string, string | null>();
 
-  /** @param isDefault - The user has not named the folder, so one beside it will do if it is taken. */
+  /**
+   * @param isDefault - Set this if the user did not name the folder. If it is taken, we then use a new
+   *   one beside it.
+   */
   constructor(path: string, { isDefault = false } = {}) {
     this.#path = path;
     this.#isDefault = isDefault;
@@ -93,7 +99,7 @@ export class OutputFolder {
   }
 }
 
-/** Returns a text that changes whenever a file is saved, or null if there is nothing to lose. */
+/** Returns a string that changes whenever a file is saved, or null if the file is absent or empty. */
 function readVersion(path: string): string | null {
   const [, stats] = attempt(() => lstatSync(path, { bigint: true }));
   return stats === null || stats.size === 0n ? null : `${stats.ino} ${stats.mtimeNs}`;

@@ -1,18 +1,20 @@
 /**
- * Tells whether a file is still as quorate saved it. Each saved file has a checksum of the rest of its text:
+ * Tells whether a file is still as quorate saved it. We overwrite old results, but must never overwrite
+ * a file that a user has written or edited. So each saved file has a checksum of the rest of its text:
  *
  *     "checksum": "3f1c0a9be27d5546",          in JSON, before "quorateVersion"
  *     <!-- checksum 3f1c0a9be27d5546 -->       as the last line of a page or of XML
  *     # checksum 3f1c0a9be27d5546              as the last line of a log
  *
- * It lies in the file, so that it survives a move or a commit. It guards against accidents, not forgery.
+ * The checksum is in the file itself, so that it survives a move or a commit. It guards against
+ * accidents, not forgery.
  */
 
 import { createHash } from "node:crypto";
 
 export type Ownership = "own" | "edited" | "foreign";
 
-/** Git may convert the line endings of a file that was committed. That is no edit. */
+/** Git may convert the line endings of a committed file. That does not count as an edit. */
 const toLf = (text: string): string => text.replaceAll("\r\n", "\n");
 
 const computeChecksum = (text: string): string =>
@@ -41,6 +43,10 @@ const uncheckedPatterns = [
   /^# quorate \d.*\ntick /,
 ];
 
+/**
+ * Says whether a file is as quorate saved it ("own"), has been changed since ("edited"), or is not ours
+ * ("foreign").
+ */
 export function judgeOwnership(contents: string): Ownership {
   const text = toLf(contents);
   const match = checksumPattern.exec(text);

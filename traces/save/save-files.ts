@@ -117,6 +117,7 @@ export function clearFile(path: string): void {
   else if (isOwnFile(target)) writeFileSync(target, "");
 }
 
+/** Throws UsageError unless the file is absent, empty, equal to `text`, or still as quorate wrote it. */
 function assertReplaceable(path: string, text?: string): void {
   const [, stats] = attempt(() => lstatSync(path));
   if (stats === null) return;

@@ -1,4 +1,7 @@
-/** Turns the bytes of every input into text. */
+/**
+ * Decodes the bytes of an input file. Some tools, such as Windows PowerShell, save UTF-16, so UTF-8 is
+ * only the default.
+ */
 
 import { getBOMEncoding } from "@exodus/bytes/encoding-lite.js";
 

@@ -1,4 +1,10 @@
-/** Makes text from files and modules safe to print, on a terminal and in the log of a CI job. */
+/**
+ * Makes text from files and modules safe to print, on a terminal and in the log of a CI job.
+ *
+ * A log line or a member's name may contain anything. An escape sequence could rewrite the terminal,
+ * and GitHub Actions would execute a line such as `::error::…` as a command. We replace such characters
+ * with JSON escapes like `\u001b`.
+ */
 
 import { truncate } from "./format.ts";
 
@@ -30,7 +36,10 @@ export function toPlainLine(text: string): string {
   return truncate(line, maxPlainLineLength).replaceAll(/\p{Surrogate}/gu, "\uFFFD");
 }
 
-/** Its group matches what quorate prints itself: a color, a tab or a newline. */
+/**
+ * Matches any control character. The group captures those that quorate prints itself: a color, a tab or
+ * a newline.
+ */
 const layoutOrControl = new RegExp(
   String.raw`(\u001b\[[0-9;]*m|[\t\n])|${controlCharacter.source}`,
   "gu",

@@ -38,7 +38,10 @@ export function toPlainData<T>(value: T, where: string, parents: readonly unknow
   throw new UsageError(`${where}: expected an array with only items, got the field "${named}".`);
 }
 
-/** The linter and the search for constants read the source of a function, which `bind` would hide. */
+/**
+ * Binds a method, but keeps its `toString`. The linter and the search for constants read a function's
+ * source, which `bind` would hide.
+ */
 const bindKeepingSource = (method: () => unknown, owner: object) =>
   Object.defineProperty(method.bind(owner), "toString", { value: () => String(method) });
 
@@ -61,7 +64,8 @@ export function readFields(object: object, where: string): Record<string, unknow
 }
 
 /**
- * Removes from a copy of an object the helpers of its class, which take effect through `this.name`.
+ * Removes from a copy of an object the helper methods of its class, so that they are not rejected as
+ * unknown fields. A helper is an inherited member that the object's code uses as `this.name`.
  *
  * @param known - The fields that stay in any case.
  */
@@ -88,7 +92,7 @@ export function findMisplacedField(
 ): string | null {
   const owner = Object(object.constructor) as () => unknown;
   const isStatic = (field: string) => field in owner && !String(owner).includes(`.${field}`);
-  // A label changes no verdict, and every class has a name.
+  // Skip `name` and `description`. They change no verdict, and every class has a static `name`.
   const field = known
     .filter((each) => each !== "name" && each !== "description" && !(each in object))
     .find((each) => each in unusedExports || isStatic(each));

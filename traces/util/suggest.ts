@@ -1,11 +1,19 @@
-/** Suggests corrections for a misspelled name. */
+/**
+ * Suggests corrections for a misspelled name, as in `unknown scenario "rejion". Did you mean rejoin?`
+ *
+ * Edit distance finds typos. But a new user may also guess another word, such as "nodes" for "members",
+ * so we try a table of synonyms first.
+ */
 
 import { minBy } from "es-toolkit";
 import leven from "leven";
 
 import { UsageError } from "./usage-error.ts";
 
-/** Words that a new user may try, each with our names of fields, variants, scenarios or properties for it. */
+/**
+ * Words that a new user may guess, each with the names of our fields, variants, scenarios or properties
+ * for it.
+ */
 const synonyms: readonly (readonly [guess: RegExp, ...names: string[]])[] = [
   [/^(nodes?|servers|replicas|peers|size)$/, "cluster", "members"],
   [/^(election)?timeout$/, "electionTimeout", "electionTick"],

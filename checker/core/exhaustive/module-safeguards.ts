@@ -32,15 +32,23 @@ export async function searchWithModuleSafeguards(
     if (!(error instanceof TermNormalizationError)) throw error;
     if (!mayCopyTerms(setup))
       return searchWithModuleSafeguards({ ...setup, copiesTerms: true }, search);
+
     const searchConfig = withoutTermNormalization(setup.searchConfig);
     const { findings, searches } = await search({ ...setup, searchConfig });
-    const note = `term normalization is disabled, because ${error.reason}`;
-    const explain = (finding: Finding): Finding => {
-      if (finding.verdict !== "undecided" || finding.property.kind !== "progress")
-        return { ...finding, notes: [note, ...(finding.notes ?? [])] };
-      const kind = hasReason(finding, "campaigns") ? "blindToLivelock" : "notNormalized";
-      return weaken(finding, [{ kind, cause: error.reason }, ...listReasons(finding)]);
-    };
-    return { findings: findings.map(explain), searches };
+    return { findings: findings.map((each) => explainFallback(each, error.reason)), searches };
   }
+}
+
+/**
+ * Tells the user why a search ran without term normalization. For an undecided progress property, that
+ * becomes the main reason. Any other finding only gets a note.
+ */
+function explainFallback(finding: Finding, cause: string): Finding {
+  if (finding.verdict !== "undecided" || finding.property.kind !== "progress") {
+    const note = `term normalization is disabled, because ${cause}`;
+    return { ...finding, notes: [note, ...(finding.notes ?? [])] };
+  }
+
+  const kind = hasReason(finding, "campaigns") ? "blindToLivelock" : "notNormalized";
+  return weaken(finding, [{ kind, cause }, ...listReasons(finding)]);
 }

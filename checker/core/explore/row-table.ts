@@ -2,8 +2,8 @@
  * The set of visited states, which is the largest data structure of a search.
  *
  * Each state is a short row of integers, such as [4, 9, 12, 3] (see components.ts). Adding a row
- * returns its number, which is the same as before if the row is already present. The search spends most
- * of its time here waiting for memory, so `addAll` prefetches.
+ * returns its number, which is the same as before if the row is already present. In a large table, most
+ * lookups miss the CPU's cache, so `addAll` prefetches.
  */
 
 import { assertAddressable, ensureCapacity } from "./memory.ts";

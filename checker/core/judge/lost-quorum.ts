@@ -56,30 +56,47 @@ export function withLostQuorum(
  * running voter is connected to a quorum of the membership that it knows.
  */
 function describeShortage(members: readonly Member[], isQuorum: QuorumTest): string | null {
-  const everyId = members.map(({ node }) => node.id);
   const shortfalls = members
     .filter(({ up, node }) => up && isVoterIn(viewMembership(node), node.id))
-    .map((member) =>
-      (viewMembership(member.node)?.voterSets ?? [everyId])
-        .map((voters, i, sets) => ({
-          noun: sets.length === 1 ? "voters" : `${i === 0 ? "new" : "old"} voters`,
-          voters: voters.toSorted(),
-          running: voters.filter((id) => members[id - 1]!.up),
-          reached: voters.filter(
-            (id) => id === member.node.id || areLinked(member, members[id - 1]!),
-          ),
-        }))
-        .find(({ reached, voters }) => !isQuorum(reached.toSorted(), voters)),
-    );
+    .map((voter) => findShortfall(voter, members, isQuorum));
   if (shortfalls.length === 0) return "no voter is running";
   if (shortfalls.includes(undefined)) return null;
 
-  const { noun, voters, running, reached } = maxBy(
-    shortfalls,
-    (shortfall) => shortfall!.reached.length,
-  )!;
+  const best = maxBy(shortfalls, (shortfall) => shortfall!.reached.length)!;
+  const { noun, voters, running, reached } = best;
   const share = ({ length }: readonly number[]) => `${length} of ${voters.length} ${noun}`;
-  return isQuorum(running.toSorted(), voters)
-    ? `no member reaches more than ${share(reached)}, including itself`
-    : `only ${share(running)} ${running.length === 1 ? "is" : "are"} running`;
+
+  // If a quorum is running, the cause is a partition. Otherwise, too many voters are down.
+  if (isQuorum(running.toSorted(), voters))
+    return `no member reaches more than ${share(reached)}, including itself`;
+  return `only ${share(running)} ${running.length === 1 ? "is" : "are"} running`;
+}
+
+/** A set of voters of which one member cannot reach a quorum. */
+interface Shortfall {
+  /** The name of the set in a message. Joint consensus has "new voters" and "old voters". */
+  readonly noun: string;
+  readonly voters: readonly number[];
+  readonly running: readonly number[];
+  /** The voters to which the member is connected, including itself. */
+  readonly reached: readonly number[];
+}
+
+/** Returns the first set of voters in which `member` lacks a quorum, or undefined if it has one in all. */
+function findShortfall(
+  member: Member,
+  members: readonly Member[],
+  isQuorum: QuorumTest,
+): Shortfall | undefined {
+  const voterSets = viewMembership(member.node)?.voterSets ?? [members.map(({ node }) => node.id)];
+  const nouns = voterSets.length === 1 ? ["voters"] : ["new voters", "old voters"];
+
+  return voterSets
+    .map((voters, i) => ({
+      noun: nouns[i]!,
+      voters: voters.toSorted(),
+      running: voters.filter((id) => members[id - 1]!.up),
+      reached: voters.filter((id) => id === member.node.id || areLinked(member, members[id - 1]!)),
+    }))
+    .find(({ reached, voters }) => !isQuorum(reached.toSorted(), voters));
 }

@@ -137,8 +137,8 @@ export interface CommitOrLeader {
 }
 
 /**
- * LeaderCompleteness: describes a leader that lacks an entry which was committed before its leadership
- * ended.
+ * LeaderCompleteness: describes a leader that lacks an entry which was committed in an earlier term, or in
+ * its own term while it still leads.
  */
 export function describeIncompleteLeader(
   { kind, member: leader }: CommitOrLeader,

@@ -58,17 +58,20 @@ export function verifyTrace(
   const misuse = misnamed ?? findUnfoundedSetting(trace);
   if (misuse !== null) return createMismatch(misuse);
 
+  // Take the steps, and ask the judge what they show.
   const property = given ?? findClaimedInvariant(trace) ?? findProperty(trace.claim.property);
   const judged = judgeTrace(trace, property);
   if (!judged.ok) return judged;
   if (mergesStates(trace))
     return rejectClaim(`there is no ${trace.claim.kind}: its reductions merge states that differ`);
 
+  // A claim about all continuations of the trace also needs a search.
   const { execution, others } = judged;
   let { ruling } = judged;
   if (ruling.outcome === "confirmed") ruling = searchObligation(execution, ruling);
   if (ruling.outcome === "refuted") return rejectClaim(ruling.objection);
 
+  // The steps are valid. Keep the file's own description only if its claim could not be checked.
   const replayed = { ok: true, path: execution.path, variant: nameVariant(trace), others } as const;
   const asClaimed = { ...replayed, reason: trace.reason, isViolation: true };
   if (ruling.outcome !== "confirmed") return { ...asClaimed, unverified: ruling.objection };

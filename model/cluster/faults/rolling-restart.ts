@@ -41,13 +41,18 @@ export function withRollingRestart(
     // A pair has no quorum while one member is down, so it is searched only with restarts that take no time.
     if (isPair && members.some(({ up }) => !up)) return byOperator | tickOfPair;
 
+    // The transfer is the operator's last action.
     const awaitsTransfer = Boolean(shared.remainingBudget.transfers);
     if (budgets.transfers && !awaitsTransfer) return byOperator;
 
+    // The operator waits for a healthy cluster.
     const leader = members.find(({ up, node }) => up && node.role === "leader");
     if (leader === undefined) return byOperator;
     const timeouts = awaitsTransfer ? earlyTimeout : 0;
     if (!isHealthy(members, leader)) return timeouts | byOperator;
+
+    // It may now stop a member. In a scenario with a transfer, the leader can only be the first, and with
+    // "leaderLast" only the last.
     const old = members.filter(({ node }) => versionOf(node) === "old");
     const sparesLeader = awaitsTransfer
       ? old.length < members.length

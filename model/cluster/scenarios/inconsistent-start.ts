@@ -93,8 +93,11 @@ function isCommitDurable(member: MemberSpec, cluster: Cluster, isQuorum: QuorumT
   if (commit === 0) return true;
   const term = termInSpec(member, commit)!;
   const hasEntry = (other: MemberSpec): boolean => termInSpec(other, commit) === term;
-  const isOutdated = (other: MemberSpec): boolean =>
-    (endOf(other).term - term || endOf(other).last - commit) < 0;
+  // A log that ends before the committed entry cannot win the vote of a member that has it.
+  function isOutdated(other: MemberSpec): boolean {
+    const end = endOf(other);
+    return end.term < term || (end.term === term && end.last < commit);
+  }
   return isQuorum(hasEntry) && cluster.every((other) => hasEntry(other) || isOutdated(other));
 }
 

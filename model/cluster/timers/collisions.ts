@@ -3,11 +3,11 @@
  *
  * A collision is an election timeout that expires while another election is under way: a vote or
  * pre-vote message, or a new leader's first append, is in flight. If messages take time, a scheduler
- * that picks the timeouts can split every vote. Raft randomizes its timeouts to make that
- * improbable (Raft §5.2), and the assumption of fair timeouts stands in for this randomness.
+ * that picks the timeouts can split every vote. Raft randomizes its timeouts to make that improbable
+ * (Raft §5.2), and the assumption of fair timeouts stands in for this randomness.
  *
- * The assumption does not excuse collisions that the network can force whatever the members draw (see
- * checker/core/exhaustive/progress/fairness.ts).
+ * The assumption does not cover collisions that the network can force whichever timeouts the members
+ * choose (see checker/core/exhaustive/progress/fairness.ts).
  */
 
 import { isEqual, pick } from "es-toolkit";
@@ -28,7 +28,10 @@ import { copyWith } from "#model/raft/update.ts";
 export const assumesFairTimeouts = ({ delay, fairTimeouts }: NetworkModel): boolean =>
   typeof delay === "number" && fairTimeouts !== false;
 
-/** Tests whether one of etcd's messages of an election is in flight to this member. */
+/**
+ * Tests whether a vote or pre-vote message, or a new leader's first append, is in flight to this
+ * member.
+ */
 export const awaitsElectionMessage = ({ node, inbox }: Member): boolean =>
   inbox.some(({ message: { type, term, from } }) =>
     type === "MsgApp"
@@ -36,23 +39,27 @@ export const awaitsElectionMessage = ({ node, inbox }: Member): boolean =>
       : isElectionType(type),
   );
 
+/** Tests whether a module's custom message is in flight to this member. */
 export const awaitsOwnMessage = ({ inbox }: Member): boolean =>
   inbox.some(({ message }) => !isMessageType(message.type));
 
-/** Ends an exchange that would go on forever. An election needs far fewer messages. */
+/**
+ * The most messages that we simulate, in case members keep responding forever. An election needs far
+ * fewer.
+ */
 const maxDeliveries = 200;
 
 /**
- * Returns the fields that an election changes. A follower does not campaign, so whatever a module keeps in
- * a follower's `votes` is left out.
+ * Returns the fields that an election changes. A follower does not campaign, so whatever a module keeps
+ * in a follower's `votes` is ignored.
  */
 const pickElectionFields = (node: NodeState): unknown =>
   pick(node, ["term", "role", "vote", node.role === "follower" ? "lead" : "votes"]);
 
 /**
- * Tests whether a timeout would be a collision. The name of a module's own message says nothing, so all
- * messages are then delivered on trial, with their replies. An election is under way if that changes a
- * member's term, role, vote, count of votes or leader.
+ * Tests whether a timeout would be a collision. The name of a module's custom message does not say what
+ * it does. So if one is in flight, we simulate the delivery of all messages and their replies. An
+ * election is under way if that changes a member's term, role, vote, count of votes or leader.
  */
 export function isElectionUnderWay(members: readonly Member[], steps: StepCache): boolean {
   if (members.some(awaitsElectionMessage)) return true;
@@ -73,13 +80,16 @@ export function isElectionUnderWay(members: readonly Member[], steps: StepCache)
   return false;
 }
 
-/** Marks the outcomes of one input as a draw, if liveness depends on what is left to chance. */
+/**
+ * Marks the outcomes of one input as a _draw_: a choice that chance makes, and not the scheduler.
+ * Liveness needs that distinction only under the assumption of fair timeouts.
+ */
 export function markAsDraw(
   outcomes: ModelMemberTransition[],
   network: NetworkModel,
 ): ModelMemberTransition[] {
   if (outcomes.length < 2 || !assumesFairTimeouts(network)) return outcomes;
-  // Nobody notices what an isolated member draws, and a budget may refuse its campaign.
+  // No other member notices an isolated member's timeout, and a budget may refuse its campaign.
   if (outcomes[0]!.localState.isolated) return outcomes;
 
   const draw = { outcomeCount: outcomes.length };

@@ -132,10 +132,10 @@ function listTimerValues(node: NodeState, rules: RaftRules): NodeState[] {
 }
 
 /**
- * Gives each step of a module its outcomes with all timer values.
+ * Makes each step of a module return its outcomes for all timer values that the node stands for.
  *
- * @param screening - The same steps without the costly audit of term normalization, which only the
- *   distinct outcomes then undergo.
+ * @param screening - The same steps without the slow check that they commute with term normalization.
+ *   We use them to find the distinct outcomes, and check only those.
  */
 export function withAllTimerValues(
   steps: StepCache,
@@ -171,6 +171,9 @@ export function withAllTimerValues(
   };
 }
 
-/** A module does not say whether its election timer has expired, so we tell by what the tick did. */
+/**
+ * A module does not say whether its election timer has expired, so we infer that from what the tick
+ * did.
+ */
 const hasTimerFired = (before: NodeState, tick: StepOutcomeWithProbability): boolean =>
   tick.step.node.role !== before.role || startsElection(before, tick);

@@ -1,6 +1,11 @@
 /**
- * Converts between a node whose election timeout is still open, and the nodes for which it stands. With an
- * `electionTick` of 5, a node with `timeoutOpen` has one of these forms:
+ * Converts between a node whose election timeout is still _open_, and the concrete nodes for which it
+ * stands.
+ *
+ * etcd chooses a random timeout at every timer reset. A search would need one state for each value,
+ * although most timers are reset again long before they expire. So it keeps a range instead, and
+ * decides only when a tick depends on the value. With an `electionTick` of 5, a node with `timeoutOpen`
+ * has one of these forms:
  *
  *     timeout: 5                                   5 to 9, which is etcd's range
  *     timeout: 10, maxTimeout: 14                  10 to 14
@@ -14,7 +19,7 @@ import { countBy, isEqual, pickBy, range, sortBy, uniq, uniqBy } from "es-toolki
 import type { NodeState } from "#model/raft/node.ts";
 import { copyNode } from "#model/raft/update.ts";
 
-/** Lists the equally likely results of drawing a node's timeout, the shortest first. */
+/** Lists the equally likely nodes that an open timeout stands for, the shortest timeout first. */
 export function listDrawnNodes(open: NodeState, electionTick: number): NodeState[] {
   const { maxTimeout = 2 * electionTick - 1, undrawn } = open;
   const node = copyNode(open);

@@ -1,9 +1,9 @@
 /**
- * The bounds on clocks and messages that a module assumes for its reads and its own invariants.
+ * The bounds on clocks and messages that a module assumes for its reads and its custom invariants.
  *
- * A lease, for example, is safe only while clocks stay close, so a stale read under more skew is no bug.
- * The plan therefore checks these properties, and the judge confirms their violations, only in a model
- * whose network cannot exceed the bounds. All other properties must hold whatever the timing is.
+ * A lease, for example, is safe only while clocks stay close, so a stale read under more skew is not a
+ * bug. The plan therefore checks these properties, and the judge confirms their violations, only in a
+ * model whose network cannot exceed the bounds. All other properties must hold whatever the timing is.
  */
 
 import { getMaxMessageDelayTicks } from "#model/cluster/config.ts";
@@ -16,7 +16,7 @@ export const findDeclaredTiming = (rules: VersionRules) => findModule(rules)?.ti
 /**
  * Says how a model exceeds the bounds that a property assumes, or returns null if it does not.
  *
- * @param isTimed - Whether the property assumes them even if it is not the module's own.
+ * @param isTimed - Whether the property assumes them even if the module does not list it.
  */
 export function findTimingConflict(
   { variant, scenario, searchConfig: { network } }: ModelSetup,

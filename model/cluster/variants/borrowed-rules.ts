@@ -1,9 +1,11 @@
 /**
- * Finds the combinations for which the model would answer with the rules of another release.
+ * Finds the combinations of variant and scenario for which the model would silently use ("borrow") the
+ * rules of another release.
  *
  * For example, the model has the membership changes of etcd 3.4. Earlier libraries send other messages
- * after a change and count other votes, so a verdict on `etcd-3.3 --scenario replace-member` would really
- * be about 3.4. Such a question is refused, and the random searches of those releases keep their members.
+ * after a change and count other votes, so a verdict on `etcd-3.3 --scenario replace-member` would
+ * really be about 3.4. Such a check is refused, and the random searches of those releases make no
+ * membership changes.
  */
 
 import {
@@ -22,13 +24,14 @@ export const modelsMembership = (variant: RaftVariant): boolean =>
   supports(variant.rules, "membership");
 
 /**
- * Tests whether the model knows what a release does with a second copy of a forwarded read. Up to 3.1.4, a
- * leader never forgets the ID of a read that it has answered, and so ignores the copy (read_only.go `advance`).
+ * Tests whether the model knows what a release does with a second copy of a forwarded read. Up to
+ * 3.1.4, a leader never forgets the ID of a read that it has served, and so ignores the copy
+ * (read_only.go `advance`).
  */
 export const modelsDuplicatedReads = ({ release }: RaftVariant): boolean =>
   release?.minor !== "3.1" || (release.patch ?? Infinity) > 4;
 
-/** The two halves of a refusal, each without a full stop. */
+/** The two parts of the error message, each without a final period. */
 interface Borrowing {
   readonly problem: string;
   /** What to check instead, such as "etcd 3.5 or later". */
@@ -36,7 +39,8 @@ interface Borrowing {
 }
 
 /**
- * Says what a model would have to borrow. Returns null if it needs nothing.
+ * Describes the rules that a model would have to borrow from another release, or returns null if there
+ * are none.
  *
  * @param duplicatesReads - Whether the network may deliver a forwarded read twice.
  */

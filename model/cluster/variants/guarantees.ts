@@ -1,7 +1,8 @@
 /**
- * Lists what the model and the searches may assume about the steps of a variant. Each guarantee
- * saves states or steps. The built-in rules give all of them. A module's code is arbitrary, so it
- * gives none, and is run in every case that a guarantee would have ruled out.
+ * Lists what the model and the searches may assume about the steps of a variant. Each guarantee saves
+ * states or steps. For example, if a restart reads only the disk, all crashed members with the same
+ * disk are one state. The built-in rules give all of them. A module's code is arbitrary, so it gives
+ * none, and is run in every case that a guarantee would have ruled out.
  */
 
 import type { VersionRules } from "#model/raft/rules.ts";
@@ -30,7 +31,10 @@ const guarantee = (isGiven: boolean): StepGuarantees => ({
 
 const [all, none] = [guarantee(true), guarantee(false)];
 
-/** If a mixture of releases got more requests than each gets alone, it could be blamed for a bug of one. */
+/**
+ * A mixed-version cluster of two releases gets only the requests that each gets alone. Otherwise a bug
+ * that one release has by itself could be blamed on the upgrade.
+ */
 const ofMixedReleases = { ...none, leavesRequestsToLeader: true };
 
 export function guaranteesOf(rules: VersionRules): StepGuarantees {

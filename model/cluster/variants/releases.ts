@@ -1,4 +1,9 @@
-/** The rules of each patch release of etcd, as changes to the variants of variants.ts. */
+/**
+ * The rules of each patch release of etcd, as changes to the variants of variants.ts.
+ *
+ * Patch releases can differ in ways that matter. For example, 3.5.27 can serve a stale read, which
+ * 3.5.28 fixed. A name such as "etcd-3.5.27" therefore resolves to the rules of that exact release.
+ */
 
 import { isEqual, mapValues, omit } from "es-toolkit";
 
@@ -9,7 +14,7 @@ interface PatchRuleChange {
   /** The number of the first patch release that has these rules. */
   readonly from: number;
   readonly rules: Partial<VersionRules>;
-  /** The reported bug, if a plain check finds it, and its fix is all that these rules change. */
+  /** The reported bug, if a default check finds it, and its fix is all that these rules change. */
   readonly fixes?: Omit<BugFix, "fixedIn">;
 }
 
@@ -32,7 +37,10 @@ interface MinorVersion {
   readonly baseVariant: string;
   /** The latest patch release for which `changes` is known to be correct. */
   readonly latestPatch: number;
-  /** The first patch release in which a sole voter syncs an entry before it commits it (etcd#14370). */
+  /**
+   * The first patch release in which the leader of a single-voter cluster syncs an entry before it
+   * commits it (etcd#14370).
+   */
   readonly syncsBeforeCommitFrom: number;
   readonly changes: readonly PatchRuleChange[];
 }
@@ -148,7 +156,10 @@ export function findImpliedRelease(variant: RaftVariant): string | null {
 const includesRules = (rules: VersionRules, change: PatchRuleChange): boolean =>
   isEqual(rules, { ...rules, ...change.rules });
 
-/** Returns the first release from this minor version on in which a sole voter loses no write (etcd#14370). */
+/**
+ * Returns the first release from this minor version on in which a single-voter cluster loses no write
+ * (etcd#14370).
+ */
 export function findSoleVoterFix(minor: string): string {
   const [version, { syncsBeforeCommitFrom }] = Object.entries(releases).find(
     ([each, { syncsBeforeCommitFrom }]) => each >= minor && syncsBeforeCommitFrom < Infinity,
@@ -164,7 +175,7 @@ export function selectParallelFsync({ release }: RaftVariant): Pick<VersionRules
   return { fsync: isFixed ? "parallel" : "parallelWithCommit" };
 }
 
-/** Splits a name such as "etcd-3.4.41+prevote" or "3.5". `minor` is empty if it is no release. */
+/** Splits a name such as "etcd-3.4.41+prevote" or "3.5". `minor` is empty if it is not a release. */
 function parseRelease(name: string) {
   const [, minor = "", patch, options = ""] =
     /^(?:etcd-|v)?(3\.\d+)(?:\.(\d+))?([+-].+)?$/.exec(name) ?? [];

@@ -1,11 +1,12 @@
 /**
  * The features that a module can declare its library to lack, as in `unsupported: ["reads"]`.
  *
- * A library without reads would fail every check, because a cluster must be able to answer one. With the
- * declaration, no search generates a read or demands an answer, a scenario with reads is refused, and the first
- * line of a PASS says that none was tried.
+ * A library without reads would fail every check, because a cluster must be able to serve one. With the
+ * declaration, no search generates a read or requires a response, a scenario with reads is refused, and
+ * the first line of a PASS says that none was tried.
  *
- * The declaration travels in `rules.unsupported`, so that tasks and traces carry it without the module's code.
+ * The declaration travels in `rules.unsupported`, so that tasks and traces carry it without the
+ * module's code.
  */
 
 import { staleIndex } from "#model/cluster/scenarios/built-in-states.ts";
@@ -40,8 +41,8 @@ export function declareUnsupported(
 }
 
 /**
- * Returns a clause such as "my-library declares that it has no reads", or null if the variant has the feature.
- * For a rollout, it names the end that lacks it.
+ * Returns a clause such as "my-library declares that it has no reads", or null if the variant has the
+ * feature. For a rolling upgrade, it names the version that lacks it.
  */
 export function describeLack(variant: RaftVariant, feature: OptionalFeature): string | null {
   const ends = variant.rollout ? [variant.rollout.to, variant.rollout.from] : [variant];

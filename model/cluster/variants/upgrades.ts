@@ -1,9 +1,12 @@
 /**
- * What the model needs of a *rollout*: a cluster in which each member runs either an old or a new variant.
+ * What the model needs for a rolling upgrade (`rollout` in the code): a cluster in which each member
+ * runs either an old or a new variant.
  *
- * A rollout is a module (see checker/model-check/modules/loading/join-variants.ts), which keeps a member's version in `node.own`.
- * All members begin old. The model adds only the *upgrade*: a restart with `upgrades`, after which the member
- * is new. So every state of a new member is one that an old member has left to it.
+ * A rolling upgrade is implemented as a module (see
+ * checker/model-check/modules/loading/join-variants.ts), which keeps each member's version in its
+ * custom state. All members begin old. The model adds only the *upgrade*: a restart with `upgrades`,
+ * after which the member is new. So a new member always starts from a state that the old version has
+ * written.
  */
 
 import type { NodeState } from "#model/raft/node.ts";

@@ -46,12 +46,12 @@ export interface BranchOptions {
 
 /** What a module adds to Raft's messages and inputs. */
 export interface OwnDeclarations<Input extends string = string> {
-  /** The types that the design adds or extends, each with the fields that its `message.own` may have. */
+  /** The types that the module adds or extends, each with the fields that its `message.own` may have. */
   readonly messages?: Readonly<Record<string, readonly string[]>> | undefined;
   /**
    * Further kinds of input. A member may get one at any time, with any of its `values`, and about any
    * other member if it has a `peer`. If that is "down", it is also certain to keep coming while the
-   * peer is down or cut off.
+   * peer is down or partitioned.
    */
   readonly inputs?:
     | Readonly<
@@ -80,7 +80,10 @@ export interface VariantModuleTransitions extends OwnDeclarations {
     rules: RaftRules,
     options: BranchOptions,
   ) => readonly TimeoutDrawOutcome[];
-  /** A mutant has none, because its bug takes effect only from the initial state on. */
+  /**
+   * A mutant (a variant with a seeded bug) has none, because its bug takes effect only from the initial
+   * state on.
+   */
   readonly start?: ModuleStart | undefined;
   /** The initial value of `node.own`, which a node omits. */
   readonly own?: NodeState["own"];
@@ -90,7 +93,7 @@ export interface VariantModuleTransitions extends OwnDeclarations {
   readonly quorum?: QuorumRule | undefined;
   /** The bounds that the module assumes for the named properties, in ticks (see timing.ts). */
   readonly timing?: { skew: number; delay?: number; properties: readonly string[] } | undefined;
-  /** The rules of the two variants that it joins, if it is a rollout (see upgrades.ts). */
+  /** The rules of the two variants that it joins, if it is a rolling upgrade (see upgrades.ts). */
   readonly versions?: Readonly<Record<"old" | "new", VersionRules>>;
 }
 
@@ -149,8 +152,8 @@ export function getVariantModuleTransitions(rules: VersionRules): VariantModuleT
 
 /**
  * Tests whether a tick starts an election. Asking for votes or pre-votes is not enough, because a
- * module may repeat its requests while the election timer keeps running. A message of its own is such a
- * request if a member that does not lead sends it as its timer starts again.
+ * module may repeat its requests while the election timer keeps running. A custom message counts as
+ * such a request if a member that does not lead sends it as its timer starts again.
  */
 export function startsElection(
   before: NodeState,
@@ -200,7 +203,10 @@ export function filterTickOutcomesByTimeoutExpiry(
 export const isRollout = (rules: VersionRules): boolean =>
   findModule(rules)?.versions !== undefined;
 
-/** Returns the rules of the variant that a member runs. Those of a rollout itself are the new variant's. */
+/**
+ * Returns the rules of the variant that a member runs. Those of the rolling upgrade as a whole are the
+ * new variant's.
+ */
 export const findVersionRules = (node: NodeState, rules: VersionRules): VersionRules =>
   findModule(rules)?.versions?.[versionOf(node)] ?? rules;
 

@@ -1,4 +1,10 @@
-/** The built-in variants: releases of etcd with their options and individual fixes. */
+/**
+ * The built-in variants: releases of etcd with their options and individual fixes.
+ *
+ * A _variant_ is a version of Raft. All built-in ones run the same code (model/raft), and differ only
+ * in their `rules`, which are flags for each behavior that changed between releases. For example,
+ * "etcd-3.4+prevote" is etcd 3.4 with `preVote: true`.
+ */
 
 import { isWordingBefore, type VersionRules } from "#model/raft/rules.ts";
 
@@ -94,7 +100,7 @@ export const selectJointRules = ({ wording }: VersionRules): Partial<VersionRule
   jointChanges: isWordingBefore(wording, "3.6") ? "appendsLeave" : "proposesLeave",
 });
 
-/** Says why a variant cannot have `+joint`, or returns null. `raft-basic` is no release, so it can. */
+/** Says why a variant cannot have `+joint`, or returns null. `raft-basic` is not a release, so it can. */
 export function explainLackOfJoint(variant: RaftVariant): string | null {
   if (variant.rules.wording === "3.1" || isReleaseBefore(variant, "3.4"))
     return `${variant.name} has no joint consensus`;
@@ -128,7 +134,7 @@ export interface RaftVariant {
   readonly base?: RaftVariant;
   /** If the base includes rules that a module declares, the values that those have in `extends`. */
   readonly replacedRules?: Partial<VersionRules>;
-  /** For a rollout, the variants that its members run. Its base is the new one. */
+  /** For a rolling upgrade, the variants that its members run. Its base is the new one. */
   readonly rollout?: Rollout | undefined;
 }
 
@@ -137,7 +143,10 @@ export interface Rollout {
   readonly to: RaftVariant;
 }
 
-/** Tests whether a member may run code other than the built-in rules. A rollout of two releases has none. */
+/**
+ * Tests whether a member may run code other than the built-in rules. A rolling upgrade between two
+ * releases has none.
+ */
 export const runsModule = ({ rules, rollout }: RaftVariant): boolean =>
   rollout ? runsModule(rollout.from) || runsModule(rollout.to) : rules.module !== undefined;
 

@@ -44,6 +44,7 @@ export async function searchWithGrowingBound(
   search: Search,
   searchRenumbered?: Search<RenumberedOutcome>,
 ): Promise<MethodOutcome> {
+  // If no execution reaches the bound, the first search is complete.
   const outcome = await search(request);
   const { stopReason, boundHits } = outcome.searches[0]!;
   if (stopReason !== null || !boundHits?.["campaigns"]) return outcome;
@@ -52,19 +53,18 @@ export async function searchWithGrowingBound(
   if (searchRenumbered === undefined || candidates.length === 0)
     return await searchBeyondBound(request, search, outcome);
 
+  // Try to prove the unviolated invariants for any number of campaigns, and raise the bound for the rest.
   const renumbered = await searchRenumbered(narrowTo(candidates, request, maxRenumberedStates));
   const [proved, others] = partition(outcome.findings, isAmong(renumbered.proved));
   const rest = await searchBeyondBound(request, search, { ...outcome, findings: others });
 
   // A search that has run out of time might have found a violation on a faster machine.
-  const isCutShort = [...renumbered.searches, ...rest.searches].some(({ stopReason }) =>
-    isResourceLimit(stopReason),
-  );
+  const allSearches = [...renumbered.searches, ...rest.searches];
+  const isCutShort = allSearches.some(({ stopReason }) => isResourceLimit(stopReason));
   const mayHold = isAmong(isCutShort ? [] : renumbered.unrefuted);
   return {
     findings: [...proved, ...rest.findings.map((each) => (mayHold(each) ? holdUpTo(each) : each))],
-    searches:
-      proved.length > 0 || isCutShort ? [...renumbered.searches, ...rest.searches] : rest.searches,
+    searches: proved.length > 0 || isCutShort ? allSearches : rest.searches,
   };
 }
 

@@ -21,13 +21,13 @@ import type { Property } from "#checker/core/properties/properties.ts";
 import { PastMonitor } from "./past-monitor.ts";
 import type { InvariantModel, InvariantRequest } from "./request.ts";
 
-/** The number of states at which the first search first asks whether an invariant is in doubt. */
-const statesBeforeFirstLook = 20_000;
+/** The number of states at which we first ask whether an invariant is in doubt. */
+const statesAtFirstCheck = 20_000;
 
 /**
  * The state limit for a quick search of histories. Such a search is often infinite, so it needs one.
  */
-const statesOfFirstTry = 100_000;
+const maxStatesOfQuickSearch = 100_000;
 
 /**
  * The state limit for a full search of histories, per state of the first search. The user's limit
@@ -38,9 +38,9 @@ const historiesPerState = 8;
 /** Accompanies one search of the ordinary states, and searches the histories where that is needed. */
 export class HistorySearch {
   readonly #monitor: PastMonitor;
-  #statesAtNextLook = statesBeforeFirstLook;
+  #statesAtNextCheck = statesAtFirstCheck;
   /** The outcome of the quick search of histories, if one ran during the first search. */
-  #firstTry: MethodOutcome | null = null;
+  #quickSearch: MethodOutcome | null = null;
 
   /** @param searchHistories - Runs a search of states that remember their past. */
   constructor(
@@ -63,15 +63,15 @@ export class HistorySearch {
    * @returns Whether every invariant is now known to be violated, so that the first search can stop.
    */
   async refutesAllEarly(soFar: ClusterSearchResult): Promise<boolean> {
-    if (this.#firstTry !== null || soFar.states < this.#statesAtNextLook) return false;
-    this.#statesAtNextLook = 4 * soFar.states;
+    if (this.#quickSearch !== null || soFar.states < this.#statesAtNextCheck) return false;
+    this.#statesAtNextCheck = 4 * soFar.states;
 
     const open = this.model.properties.filter((_, i) => soFar.violations[i] === null);
     const doubtful = open.filter((each) => this.#monitor.explainDoubt(each, soFar) !== null);
     if (doubtful.length === 0) return false;
 
-    this.#firstTry = await this.#search(doubtful, statesOfFirstTry);
-    return this.#firstTry.findings.filter(isViolated).length === open.length;
+    this.#quickSearch = await this.#search(doubtful, maxStatesOfQuickSearch);
+    return this.#quickSearch.findings.filter(isViolated).length === open.length;
   }
 
   /**
@@ -121,10 +121,11 @@ export class HistorySearch {
 
     // After an incomplete search or a violation, only the quick search is worth its time.
     const isClean = explored.frontier === 0 && explored.violations.every((found) => found === null);
-    if (!isClean) return this.#firstTry ?? (await this.#search(doubtful, statesOfFirstTry));
+    if (!isClean)
+      return this.#quickSearch ?? (await this.#search(doubtful, maxStatesOfQuickSearch));
 
     const userLimit = this.model.limits.options.maxStates;
-    const usualLimit = Math.max(statesOfFirstTry, historiesPerState * explored.states);
+    const usualLimit = Math.max(maxStatesOfQuickSearch, historiesPerState * explored.states);
     return await this.#search(doubtful, userLimit === Infinity ? usualLimit : userLimit);
   }
 

@@ -92,14 +92,14 @@ async function searchOnce(
   isDecided?: (soFar: ClusterSearchResult) => Promise<boolean>,
 ): Promise<{ outcome: MethodOutcome; explored: ClusterSearchResult } | "spurious"> {
   const { setup, cluster, tests, limits } = model;
-  const announceNewViolations = createAnnouncer(model);
+  const reportNewViolations = createAnnouncer(model);
 
   const system = { ...cluster, ...orderDeliveries(setup, cluster) };
   const explored = await exploreStateSpace(system, {
     properties: tests,
     limits,
     isDecided(soFar) {
-      announceNewViolations(soFar);
+      reportNewViolations(soFar);
       return isDecided?.(soFar) ?? false;
     },
   });

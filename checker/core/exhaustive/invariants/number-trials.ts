@@ -69,6 +69,8 @@ export function withNumberTrials(
 ): ClusterInvariant {
   const { checkState, checkTransition } = invariant;
   const boundaryTrials = [...overflowTrials, ...listConstantTrials(invariant)];
+
+  // A view depends on the trial, the lowest term and the member, so it is cached by all three.
   const getConverter = memoize((trial: Trial) =>
     memoize((lowest: number) =>
       memoizeByObject((member: ObservableMemberState) =>
@@ -83,9 +85,15 @@ export function withNumberTrials(
     check: (concrete: ObservableMemberState[]) => CheckResult,
   ): CheckResult {
     const lowest = Math.min(...members.map(({ term }) => term));
-    const count = takesTurns ? 1 : maxBoundaryTrials;
-    const first = count * (calls++ % Math.ceil(boundaryTrials.length / count));
-    for (const trial of [...trialsOfEveryState, ...boundaryTrials.slice(first, first + count)]) {
+
+    // Each call gets the next slice of the boundary trials, so that together the states cover them all.
+    const sliceSize = takesTurns ? 1 : maxBoundaryTrials;
+    const sliceCount = Math.ceil(boundaryTrials.length / sliceSize);
+    const first = sliceSize * (calls % sliceCount);
+    calls += 1;
+
+    const trials = [...trialsOfEveryState, ...boundaryTrials.slice(first, first + sliceSize)];
+    for (const trial of trials) {
       const concrete = members.map(getConverter(trial)(lowest));
       const violation = runTrial(() => treatErrorAsViolation(() => check(concrete)));
       if (violation !== null) return violation;
@@ -146,6 +154,9 @@ const numberedFields = new Set([...termFieldNames, ...logIndexFieldNames]);
 /** Replaces the renumbered terms and indexes of a view by the numbers that a trial chooses. */
 function undoRenumbering(view: MemberView, { gap, lowestTerm }: Trial, lowest: number): MemberView {
   const deadTerms = splitNumber(lowest).small;
+
+  // The dead terms were numbered 1, 2, 3 and so on, and now lie `gap` apart. A large gap also gets that
+  // length, but at least the shortest that counts as large: 3 between terms, and 2 between indexes.
   function spreadTerm(term: number): number {
     const { small, largeGaps } = splitNumber(term);
     return small + Math.min(small, deadTerms) * (gap - 1) + largeGaps * Math.max(gap, 3);

@@ -108,6 +108,7 @@ async function searchWithDetails(
   const hideMerged = (view: MemberView, lowest: number) =>
     hideTerms(view, copiesTerms ? isMergedTerm : (term) => term > 0 && term < lowest, oldTerm);
 
+  // A read of a hidden value keeps an invariant from being proved, but does not count as refuting it.
   const refuted = new Set<ClusterInvariant>();
   const properties = request.properties.map((invariant) =>
     withNumberTrials(showsAll ? invariant : withStuttering(invariant), {
@@ -115,14 +116,15 @@ async function searchWithDetails(
       takesTurns: showsAll,
       runTrial(check) {
         const before = hiddenReads;
-        const objection = check();
+        const violation = check();
         if (hiddenReads > before) return "it reads a hidden value";
-        if (objection !== null) refuted.add(invariant);
-        return objection;
+        if (violation !== null) refuted.add(invariant);
+        return violation;
       },
     }),
   );
 
+  // Explore the renumbered states without a bound on campaigns, until an invariant needs more detail.
   const overrides = { termNormalization: true, maxCampaigns: null };
   const searchConfig = overrideSearchConfig(request.setup.searchConfig, overrides);
   const setup = { ...request.setup, searchConfig, copiesTerms };

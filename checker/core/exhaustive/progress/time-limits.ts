@@ -15,6 +15,7 @@ import type { Reason } from "#checker/core/findings/reasons.ts";
 
 /** Lists the reasons why a complete graph without a counterexample does not establish progress. */
 export const explainStoppedTime = memoizeByObject(({ explored }: SearchSnapshot): Reason[] =>
+  // Look for a cycle without the edges on which time passes or a link flaps.
   hasCycle(explored.graph!, edgeLabelFlags.time | edgeLabelFlags.flap)
     ? [{ kind: "timelessCycle" }]
     : [],

@@ -168,9 +168,8 @@ function listNewLimitations(writes: WriteGraph, known: Finding): readonly Reason
   const limitations = explainIncompleteSearch(writes.explored).filter(
     ({ kind }) => !hasReason(known, kind),
   );
-  return limitations.length > 0 || known.verdict === "undecided"
-    ? limitations
-    : explainStoppedTime(writes);
+  if (limitations.length > 0 || known.verdict === "undecided") return limitations;
+  return explainStoppedTime(writes);
 }
 
 /**
