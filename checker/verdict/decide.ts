@@ -22,16 +22,21 @@ import { isAboutSafety, isError, isViolation, verdicts, type PropertyResult } fr
 
 export type OverallVerdict = "pass" | "fail" | "unknown";
 
+interface OverallDecision<Result> {
+  readonly answer: OverallVerdict;
+  /** The results that prevent a PASS, in their given order. */
+  readonly objections: Result[];
+}
+
 /**
  * Decides the overall verdict of one check.
  *
  * @param named - The properties that the user has asked for by name. Each must have been exercised.
- * @returns The verdict, and the results that prevent a PASS, in their given order.
  */
 export function decide<Result extends PropertyResult>(
   results: readonly Result[],
   named: readonly string[] = [],
-): { answer: OverallVerdict; objections: Result[] } {
+): OverallDecision<Result> {
   const prevailing = results.filter((result) => !isOutranked(result, results));
   const objections = prevailing.filter((result) => preventsPass(result, named));
   if (objections.some(isViolation)) return { answer: "fail", objections };

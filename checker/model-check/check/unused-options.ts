@@ -30,62 +30,81 @@ interface Planned {
 }
 
 /** @throws UsageError if an option or a named property has no effect on these tasks. */
-export function rejectUnusedOptions(
-  request: CheckRequest,
-  { tasks, asked, omitted }: Planned,
-): void {
-  const { variant, options, named, label, customProperties } = request;
-  // A rolling upgrade includes the default check of its new variant, which may have more
-  // invariants.
-  const lookUp = (names: readonly string[]) =>
-    findProperties(names, variant.rollout?.to ?? variant, customProperties);
-  const isOneScenario = isAboutOneScenario(request);
+export function rejectUnusedOptions(request: CheckRequest, planned: Planned): void {
+  const { tasks, asked, omitted } = planned;
 
-  if (options.quick && (isOneScenario || named.length > 0 || variant.base === undefined))
-    throw new UsageError(
-      "--quick applies only to the whole check of a module, a JSON variant, a mutant or a rolling upgrade, and not with --property or one scenario.",
-    );
-
-  const suiteOnlyProperty = lookUp(named).find(
-    ({ kind }) => kind === "recovery" || kind === "comparison",
-  );
-  if (isOneScenario && suiteOnlyProperty !== undefined)
-    throw new UsageError(
-      `${suiteOnlyProperty.name} chooses its own faults, so it cannot be checked in a scenario.`,
-    );
-
-  const kinds = lookUp(tasks.flatMap(({ properties }) => properties)).map(({ kind }) => kind);
-  if (
-    options.fairTimeouts === false &&
-    !kinds.includes("progress") &&
-    !kinds.includes("eventually")
-  )
-    throw new UsageError(
-      `${formatOptionName("fairTimeouts")} has no effect: this check has no liveness property.`,
-    );
-
-  const isAddedEstimate = (task: Task) => isSimulation(task) && !asked.includes(task);
-  const hasUnknownResult = omitted.some(({ verdict }) => verdict === "unknown");
-  if (tasks.every(isAddedEstimate) && !hasUnknownResult)
-    throw new UsageError(`${label}: nothing is left to check.`);
+  rejectUnusedQuick(request);
+  rejectSuitePropertyInScenario(request);
+  rejectUnusedFairTimeouts(request, tasks);
+  rejectEmptyPlan(request, planned);
 
   for (const [name, usesOption, problem] of optionRequirements) {
-    if (options[name] !== undefined && !tasks.some(usesOption))
+    if (request.options[name] !== undefined && !tasks.some(usesOption))
       throw new UsageError(`${formatOptionName(name)} has no effect: ${problem}.`);
   }
 
   rejectUnusedTimers(request, tasks);
   rejectIneffectiveRules(request, tasks);
+  rejectUnusedMaxStates(request, asked);
+  rejectUnusedSkips(request, omitted);
+}
 
+/** A rolling upgrade also checks its new variant alone, so that variant's invariants count too. */
+const lookUpProperties = (names: readonly string[], { variant, customProperties }: CheckRequest) =>
+  findProperties(names, variant.rollout?.to ?? variant, customProperties);
+
+function rejectUnusedQuick(request: CheckRequest): void {
+  const { variant, options, named } = request;
+  if (!options.quick) return;
+  if (isAboutOneScenario(request) || named.length > 0 || variant.base === undefined)
+    throw new UsageError(
+      "--quick applies only to the whole check of a module, a JSON variant, a mutant or a rolling upgrade, and not with --property or one scenario.",
+    );
+}
+
+function rejectSuitePropertyInScenario(request: CheckRequest): void {
+  const suiteOnlyProperty = lookUpProperties(request.named, request).find(
+    ({ kind }) => kind === "recovery" || kind === "comparison",
+  );
+  if (isAboutOneScenario(request) && suiteOnlyProperty !== undefined)
+    throw new UsageError(
+      `${suiteOnlyProperty.name} chooses its own faults, so it cannot be checked in a scenario.`,
+    );
+}
+
+function rejectUnusedFairTimeouts(request: CheckRequest, tasks: readonly Task[]): void {
+  const names = tasks.flatMap(({ properties }) => properties);
+  const checksLiveness = lookUpProperties(names, request).some(
+    ({ kind }) => kind === "progress" || kind === "eventually",
+  );
+  if (request.options.fairTimeouts === false && !checksLiveness)
+    throw new UsageError(
+      `${formatOptionName("fairTimeouts")} has no effect: this check has no liveness property.`,
+    );
+}
+
+/** Rejects a plan that has no result to report, apart from estimates that the user did not ask for. */
+function rejectEmptyPlan({ label }: CheckRequest, { tasks, asked, omitted }: Planned): void {
+  const isAddedEstimate = (task: Task) => isSimulation(task) && !asked.includes(task);
+  const hasUnknownResult = omitted.some(({ verdict }) => verdict === "unknown");
+  if (tasks.every(isAddedEstimate) && !hasUnknownResult)
+    throw new UsageError(`${label}: nothing is left to check.`);
+}
+
+function rejectUnusedMaxStates({ options }: CheckRequest, asked: readonly Task[]): void {
   if (options.maxStates !== undefined && asked.length === 0)
     throw new UsageError(
       `${formatOptionName("maxStates")} has no effect: the suite's searches have sizes of their own; raise them with --effort, or name a --scenario or a --property.`,
     );
+}
 
-  const leftOut = withPrerequisites(lookUp(omitted.map(({ property }) => property)));
-  for (const given of options.skip ?? []) {
-    // Any search may meet a violation of an invariant, so there is always something to skip.
-    const hasEffect = lookUp([given]).some(
+function rejectUnusedSkips(request: CheckRequest, omitted: readonly Result[]): void {
+  const omittedNames = omitted.map(({ property }) => property);
+  const leftOut = withPrerequisites(lookUpProperties(omittedNames, request));
+
+  for (const given of request.options.skip ?? []) {
+    // Any search may meet a violation of an invariant, so skipping one always has an effect.
+    const hasEffect = lookUpProperties([given], request).some(
       ({ kind, name }) =>
         kind === "safety" ||
         kind === "user" ||

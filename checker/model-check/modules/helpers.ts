@@ -250,7 +250,7 @@ export const stepDown = <R extends Result>(result: R, input: AnyInput, rules: Va
   );
 
 /**
- * Raises the commit index, and does what etcd then does: a leader tells its peers and answers postponed
+ * Raises the commit index, and does what etcd then does: a leader tells its peers and serves postponed
  * reads, and the entries are applied. A lower index has no effect.
  */
 export const commitTo = <R extends Result>(

@@ -21,12 +21,16 @@ export function formatEstimate(
   isRange = false,
 ): string {
   if (high === 0) return "0";
+
+  // A "place" is the exponent of a decimal digit: 0 for the ones, and -1 for the tenths.
   const firstPlace = Math.floor(Math.log10((isRange ? high : value || high) / unit));
-  const error = Math.max(high - value, value - low) / 2 / unit;
-  const place = Math.max(Math.ceil(Math.log10(error)), firstPlace + 1 - maxDigits);
-  const format = (number: number, at: number, round = Math.round): string =>
-    (round(number / unit / 10 ** at) * 10 ** at).toFixed(Math.max(0, -at));
-  if (place <= firstPlace && !isRange) return format(value, place);
+  // A 95% confidence interval reaches about two standard errors to each side.
+  const standardError = Math.max(high - value, value - low) / 2 / unit;
+  const lastPlace = Math.max(Math.ceil(Math.log10(standardError)), firstPlace + 1 - maxDigits);
+
+  const format = (number: number, place: number, round = Math.round): string =>
+    (round(number / unit / 10 ** place) * 10 ** place).toFixed(Math.max(0, -place));
+  if (lastPlace <= firstPlace && !isRange) return format(value, lastPlace);
   return `${format(low, firstPlace, Math.floor)} to ${format(high, firstPlace, Math.ceil)}`;
 }
 

@@ -47,46 +47,76 @@ import { coversOneScenario } from "./table.ts";
 
 /** Returns what follows PASS, FAIL or UNKNOWN, as in "mine violates NoPanic: mn-1 panics.". */
 export function formatHeadline(row: Row): string {
-  const { question: request } = row;
-  const { label, named, options } = request;
-  const isOneScenario = coversOneScenario(row);
-  const subject = isOneScenario ? label : withChanges(label, request);
-  const scenario = isOneScenario ? ` in ${nameScenario([row])}` : "";
-
   const failure = findPrimaryFailure(row);
-  const { name, rollout } = request.variant;
-  /** Replaces the name of a rolling upgrade in the subject, and keeps the options that follow it. */
-  const rename = (words: string) => words + subject.slice(name.length);
-  if (failure !== undefined) {
-    const blamed = rollout === undefined ? subject : rename(nameBlamed(rollout, failure));
-    const problem = `${describeOutcome(failure)}${scenario || locate(failure)}: ${explain(failure)}`;
-    const baseNote = describeBaseFailure(row, failure);
-    const fixNote = describeFixedLivelock(row, failure);
-    return endSentence(`${blamed} ${problem}`) + baseNote + fixNote + warnOfZeroDelay([row]);
-  }
-  if (isOnlyEstimated([row]) && findComparison(row) !== undefined)
-    return `${subject} ${stateDifference(row)}. No property was checked.`;
-  if (isOnlyEstimated([row]))
-    return `Estimated time until ${subject} has a stable leader${scenario}. No property was checked.`;
+  if (failure !== undefined) return describeFailure(row, failure);
+  return isOnlyEstimated([row]) ? describeEstimate(row) : describePass(row);
+}
 
-  const asked = [...named, ...listOwnProperties(request)];
-  // A property that was only estimated, or was skipped, has not been searched for violations.
-  const checked = asked.filter(
-    (name) =>
-      !row.results.some(
-        (each) =>
-          each.property === name && (each.verdict === "estimated" || each.cause === "skipped"),
-      ),
+/**
+ * Returns the parts that say what a row has checked. The user's options follow the scenario if there
+ * is only one, and otherwise the variant.
+ */
+function describeSubject(row: Row) {
+  const { question: request } = row;
+  const isOneScenario = coversOneScenario(row);
+  const subject = isOneScenario ? request.label : withChanges(request.label, request);
+  return {
+    /** The variant, as in "etcd-3.6 with members=5". */
+    subject,
+    /** The part of `subject` after the variant's name. A rolling upgrade replaces that name. */
+    afterName: subject.slice(request.variant.name.length),
+    /** A text such as " in the scenario rejoin", or "" for a whole suite. */
+    scenario: isOneScenario ? ` in ${nameScenario([row])}` : "",
+  };
+}
+
+function describeFailure(row: Row, failure: Result): string {
+  const { subject, afterName, scenario } = describeSubject(row);
+  const { rollout } = row.question.variant;
+  const blamed = rollout === undefined ? subject : nameBlamed(rollout, failure) + afterName;
+  const problem = `${describeOutcome(failure)}${scenario || locate(failure)}: ${explain(failure)}`;
+  return (
+    endSentence(`${blamed} ${problem}`) +
+    describeBaseFailure(row, failure) +
+    describeFixedLivelock(row, failure) +
+    warnOfZeroDelay([row])
   );
-  const properties = checked.length > 0 ? ` of ${formatList(checked, "or")}` : "";
+}
+
+function describeEstimate(row: Row): string {
+  const { subject, scenario } = describeSubject(row);
+  if (findComparison(row) !== undefined)
+    return `${subject} ${stateDifference(row)}. No property was checked.`;
+  return `Estimated time until ${subject} has a stable leader${scenario}. No property was checked.`;
+}
+
+function describePass(row: Row): string {
+  const { subject, afterName, scenario } = describeSubject(row);
+  const { variant, options } = row.question;
+  const { rollout } = variant;
+
+  const searched = listSearchedProperties(row);
+  const properties = searched.length > 0 ? ` of ${formatList(searched, "or")}` : "";
   const extent = options.quick ? `${scenario} in a quick check` : scenario;
   const skipped = rollout === undefined ? listSkipped([row]) : listSkippedInRollout(row);
   const caveats =
     describeUntestedPart([row]) + describeUnsupported(row) + warnOfZeroDelay([row]) + skipped;
+
   if (rollout === undefined)
     return `${subject}: no violation${properties} found${extent}.${caveats}`;
-  const upgrade = rename(`in the rolling upgrade from ${rollout.from.name} to ${rollout.to.name}`);
+  const upgrade = `in the rolling upgrade from ${rollout.from.name} to ${rollout.to.name}${afterName}`;
   return `No violation${properties} found ${upgrade}${extent}.${caveats}`;
+}
+
+/**
+ * Lists the properties that the user or the scenario has named, apart from those that were only
+ * estimated or were skipped. Those have not been searched for violations.
+ */
+function listSearchedProperties({ question: request, results }: Row): string[] {
+  const unsearched = results
+    .filter(({ verdict, cause }) => verdict === "estimated" || cause === "skipped")
+    .map(({ property }) => property);
+  return difference([...request.named, ...listOwnProperties(request)], unsearched);
 }
 
 /**

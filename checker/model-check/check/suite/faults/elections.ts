@@ -28,6 +28,7 @@ import {
   type MemberNames,
 } from "./fault.ts";
 
+/** A member has crashed and stays down, so the others must elect a leader without it. */
 export const memberDown = forEachTarget(first, (target, members) =>
   defineOutage(target, members, (down) => ({
     id: `member-down/${target}`,

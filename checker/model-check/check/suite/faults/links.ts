@@ -27,8 +27,10 @@ import {
 // A follower is partitioned or restarts, and returns
 
 /**
- * For a module, the fault spares leaders. It may transfer the leadership to the target first, and a
- * partitioned leader is rightly deposed.
+ * A follower may be partitioned or crash, and then returns.
+ *
+ * A module may transfer the leadership to the target first, and a partitioned leader is rightly
+ * deposed. So for a module, the fault spares leaders.
  */
 export const followerReturns = forEachTarget(second, (target, members, { variant }) => ({
   id: `follower-returns/${target}`,
