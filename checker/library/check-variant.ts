@@ -155,12 +155,12 @@ export async function checkOnThisThread(
 ): Promise<Row> {
   const resolved = toVariant(variant);
   const checked = from === undefined ? resolved : buildRollout(toVariant(from), resolved);
-  const question = createCheckRequest(checked, options);
+  const request = createCheckRequest(checked, options);
   const execute = createLocalExecutor(
     { deadlineMs: computeDeadlineMs(options), signal },
-    question.customProperties,
+    request.customProperties,
   );
-  const row = await retryWithShortestTimeout(await runCheck(planCheck(question), execute), execute);
+  const row = await retryWithShortestTimeout(await runCheck(planCheck(request), execute), execute);
   const fatalError = findFatalError(row);
   if (fatalError !== undefined) throw fatalError;
   return row;

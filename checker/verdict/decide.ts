@@ -23,9 +23,9 @@ import { isAboutSafety, isError, isViolation, verdicts, type PropertyResult } fr
 export type OverallVerdict = "pass" | "fail" | "unknown";
 
 interface OverallDecision<Result> {
-  readonly answer: OverallVerdict;
+  readonly verdict: OverallVerdict;
   /** The results that prevent a PASS, in their given order. */
-  readonly objections: Result[];
+  readonly blockingResults: Result[];
 }
 
 /**
@@ -38,9 +38,9 @@ export function decide<Result extends PropertyResult>(
   named: readonly string[] = [],
 ): OverallDecision<Result> {
   const prevailing = results.filter((result) => !isOutranked(result, results));
-  const objections = prevailing.filter((result) => preventsPass(result, named));
-  if (objections.some(isViolation)) return { answer: "fail", objections };
-  if (objections.length > 0) return { answer: "unknown", objections };
+  const blockingResults = prevailing.filter((result) => preventsPass(result, named));
+  if (blockingResults.some(isViolation)) return { verdict: "fail", blockingResults };
+  if (blockingResults.length > 0) return { verdict: "unknown", blockingResults };
 
   // Nothing prevents a PASS, but at least one result must also support it. An estimate does so only
   // if the user asked for that property.
@@ -48,8 +48,8 @@ export function decide<Result extends PropertyResult>(
     ({ verdict, property }) => verdict !== "estimated" || named.includes(property),
   );
   if (counted.some(({ verdict }) => verdict !== "vacuous" && verdict !== "not checked"))
-    return { answer: "pass", objections: [] };
-  return { answer: "unknown", objections: counted.length > 0 ? counted : prevailing };
+    return { verdict: "pass", blockingResults: [] };
+  return { verdict: "unknown", blockingResults: counted.length > 0 ? counted : prevailing };
 }
 
 /**

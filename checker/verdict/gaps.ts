@@ -46,7 +46,7 @@ export function listGaps(
 
   // Look for unexercised code only if the check would pass. One that has ended early should say
   // why, instead of listing all that it had no time to run.
-  if (decide(results, named).answer === "pass") {
+  if (decide(results, named).verdict === "pass") {
     gaps.push(...assessGivenRules(expected));
     if (expected.change) gaps.push(...assessCoverage(results, expected.change.base));
   }

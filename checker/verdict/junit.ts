@@ -65,9 +65,9 @@ export function formatResultsAsJunit(groups: readonly ResultGroup[], seconds: nu
 }
 
 function listCases({ label, results, named, success }: ResultGroup): TestCase[] {
-  const { objections } = decide(results, named);
+  const { blockingResults } = decide(results, named);
   return results.map((result) => {
-    if (objections.includes(result)) return { label, result, outcome: "failure" };
+    if (blockingResults.includes(result)) return { label, result, outcome: "failure" };
     return { label, result, outcome: result.verdict === success ? "success" : "skipped" };
   });
 }

@@ -172,7 +172,7 @@ const listCells = (rows: readonly Row[]): Result[] =>
 /** Formats the parts of a running check that no pending task can add to. */
 export function formatFinishedParts(row: Row, pending: readonly Task[]): string[] {
   // Each line of a rolling upgrade sums up several kinds of search, so none is final until the end.
-  if (row.question.variant.rollout !== undefined) return [];
+  if (row.request.variant.rollout !== undefined) return [];
   const [inTable, inLines] = partition(
     pending.map(({ search }) => search),
     (search) => isInTable(search) || search.aside === "base",
@@ -270,8 +270,8 @@ function describeSize(rows: readonly Row[], { elapsedMs, verbose }: OutputOption
  */
 function countWork(rows: readonly Row[]): string {
   const count = (unit: ReturnType<typeof nameUnit>) =>
-    sumBy(rows, ({ results, besideBase }) =>
-      countStates([...results, ...besideBase].filter((each) => nameUnit(each) === unit)),
+    sumBy(rows, ({ results, advisoryResults }) =>
+      countStates([...results, ...advisoryResults].filter((each) => nameUnit(each) === unit)),
     );
   const [states, steps, simulated] = [count("states"), count("steps"), count("simulated steps")];
   if (steps > 0) return `${formatWithThousandsSeparators(states + steps)} states and steps`;

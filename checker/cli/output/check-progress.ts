@@ -23,13 +23,13 @@ export class CheckProgress {
     plans: readonly Plan[],
     private readonly reporter: ProgressReporter,
   ) {
-    this.#pending = new Map(plans.map(({ question: request, tasks }) => [request, tasks.length]));
+    this.#pending = new Map(plans.map(({ request, tasks }) => [request, tasks.length]));
     this.#total = sum([...this.#pending.values()]);
   }
 
   readonly update = (soFar: Row, pending: readonly Task[]): void => {
-    this.#pending.set(soFar.question, pending.length);
-    if (!soFar.question.isCompared)
+    this.#pending.set(soFar.request, pending.length);
+    if (!soFar.request.isCompared)
       this.#finishedParts = formatFinishedParts(soFar, pending).map(stripVTControlCharacters);
     // In a pipe, this may be the only line for half a minute, so say what is happening as well as
     // the count.

@@ -39,7 +39,7 @@ const maxStates = 50_000;
 export async function findBaseFailure(row: Row, execute: Executor): Promise<BaseFailure | null> {
   const failure = findPrimaryFailure(row);
   if (failure?.trace === undefined || !isViolation(failure)) return null;
-  const { variant } = row.question;
+  const { variant } = row.request;
   // A mixed-version cluster has no base. But a rolling upgrade also checks its new variant alone,
   // and that has one.
   if (variant.rollout !== undefined && failure.search.kind !== "alone") return null;
@@ -54,7 +54,9 @@ export async function findBaseFailure(row: Row, execute: Executor): Promise<Base
   const base = change.base.name;
 
   // The base may already have been searched in this scenario, for its row of the table.
-  const inTable = row.besideBase.filter(({ search }) => search.id === `base/${failure.search.id}`);
+  const inTable = row.advisoryResults.filter(
+    ({ search }) => search.id === `base/${failure.search.id}`,
+  );
   if (inTable.some(violatesProperty)) return { base, when: "sameInitialState" };
   if (inTable.some((each) => each.property === property && each.verdict === "holds")) return null;
 

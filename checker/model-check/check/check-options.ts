@@ -104,7 +104,10 @@ export const validateCheckOptions = createOptionsValidator(
  *
  * @throws UsageError if a value is invalid, or is given twice.
  */
-export function liftSettings({ set = [], ...others }: CheckRequestOptions): CheckRequestOptions {
+export function convertSettingsToOptions({
+  set = [],
+  ...others
+}: CheckRequestOptions): CheckRequestOptions {
   const options: Record<string, unknown> = { ...others };
   const remaining: string[] = [];
   for (const item of set) {

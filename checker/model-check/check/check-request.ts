@@ -35,7 +35,7 @@ import { formatCountWithNoun } from "#traces/util/format.ts";
 import { formatTicks } from "./bounds.ts";
 import {
   describeOptions,
-  liftSettings,
+  convertSettingsToOptions,
   validateCheckOptions,
   type CheckRequestOptions,
 } from "./check-options.ts";
@@ -77,7 +77,7 @@ export function createCheckRequest(
     properties = [],
     maxRounds,
     ...others
-  } = liftSettings(validateCheckOptions(givenOptions));
+  } = convertSettingsToOptions(validateCheckOptions(givenOptions));
   const timeline = chosenCase ?? readSingleTimelineCase(others);
   const options = timeline ? { ...others, scenario: timeline.scenario } : others;
   const variant = withPreVote(given, options.preVote);
@@ -130,15 +130,13 @@ export function listCheckRequests(
       return (cases.length > 0 ? cases : [undefined]).map((timeline) => ({
         variant,
         own,
-        question: createCheckRequest(variant, options, timeline),
+        request: createCheckRequest(variant, options, timeline),
       }));
     }),
   );
   // The headline states the options that all rows share. Each label has only the rest.
-  const changes = rows
-    .map(({ question: request }) => request.changes)
-    .reduce((a, b) => intersection(a, b));
-  const requests = rows.map(({ variant, own, question: request }, i) => {
+  const changes = rows.map(({ request }) => request.changes).reduce((a, b) => intersection(a, b));
+  const requests = rows.map(({ variant, own, request }, i) => {
     const distinct = [
       ...describeOptions(pick(own, ["scenario", "latency", "maxRounds"])),
       ...difference(request.changes, changes),

@@ -29,7 +29,12 @@ import { decideAboutPanics, decideOmission } from "#checker/verdict/decide-verdi
 import { defaultMaxSeconds } from "#checker/core/default-limits.ts";
 import { rejectBypassedRules, rejectUnsupportedSuffixes } from "./given-rules.ts";
 import { joinTasks } from "./join-tasks.ts";
-import { adoptSearch, adoptTask, askAboutNew, rejectInRollout } from "./rollout/plan-rollout.ts";
+import {
+  adoptSearch,
+  adoptTask,
+  toRequestForNewVariant,
+  rejectInRollout,
+} from "./rollout/plan-rollout.ts";
 import { policies, type Policy } from "./policy.ts";
 import { isAboutOneScenario, type CheckRequest } from "./check-request.ts";
 import type { Result } from "./result.ts";
@@ -47,7 +52,7 @@ import type { Task } from "./task.ts";
 import { rejectUnusedOptions } from "./unused-options.ts";
 
 export interface Plan {
-  readonly question: CheckRequest;
+  readonly request: CheckRequest;
   /** In the order in which their results count. */
   readonly tasks: readonly Task[];
   /** A result for each property that a search skips, with the reason. */
@@ -80,7 +85,7 @@ export function planCheck(request: CheckRequest): Plan {
 
   const isNarrowed = request.named.length > 0;
   return {
-    question: request,
+    request,
     tasks: joinTasks(isNarrowed ? withSubsumingProofs(decideAboutPanics(tasks), request) : tasks),
     omitted,
     assessesCoverage: true,
@@ -90,7 +95,7 @@ export function planCheck(request: CheckRequest): Plan {
 /** For a rolling upgrade, plans the same check for the new variant alone (see plan-rollout.ts). */
 function planNewAlone(request: CheckRequest): Part {
   if (request.variant.rollout === undefined) return joinParts([]);
-  const alone = askAboutNew(request);
+  const alone = toRequestForNewVariant(request);
   const asked = planAsked(withoutSafety(alone));
   const { tasks, omitted } = joinParts([asked, planSuite(selectSuite(alone), alone, asked)]);
   // Keep two kinds of omission: a search that the variant evades still prevents a PASS, and a
@@ -278,7 +283,7 @@ function planSearch(
   request: CheckRequest,
 ): Part {
   // `--skip` may name an invariant that only the new variant of a rolling upgrade has.
-  const owner = request.variant.rollout ? askAboutNew(request) : request;
+  const owner = request.variant.rollout ? toRequestForNewVariant(request) : request;
   const skipped = resolveNames(request.options.skip ?? [], owner).map(nameOf);
   const omitted = wanted.flatMap((property): Result[] => {
     const skipReason = findSkipReason(search, property, skipped);

@@ -17,11 +17,11 @@ import { isError, verdicts } from "#checker/verdict/result.ts";
 import { UsageError } from "#traces/util/usage-error.ts";
 import { sortResults, type Result, type Row } from "./result.ts";
 
-const decideRow = ({ question: request, results }: Row) => decide(results, request.named);
+const decideRow = ({ request, results }: Row) => decide(results, request.named);
 
 /** Returns the verdict of one row, or the worst verdict of several. */
 export const decideOverallVerdict = (...rows: readonly Row[]): OverallVerdict =>
-  combineVerdicts(rows.map((row) => decideRow(row).answer));
+  combineVerdicts(rows.map((row) => decideRow(row).verdict));
 
 /** Returns the error that the user gets instead of a verdict, as when a module has thrown. */
 export function findFatalError(...rows: readonly Row[]): UsageError | undefined {
@@ -37,7 +37,7 @@ export const findPrimaryFailure = (row: Row): Result | undefined => listPrimaryF
 
 /** Returns a result for each property that keeps a check from passing, the most important first. */
 export const listPrimaryFailures = (row: Row): Result[] =>
-  sortResults(selectForEachProperty(decideRow(row).objections));
+  sortResults(selectForEachProperty(decideRow(row).blockingResults));
 
 /**
  * Returns one representative result for each property. A violation or an "unknown" outranks any

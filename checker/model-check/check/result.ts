@@ -130,13 +130,13 @@ export const isInTable = ({ kind, aside }: SearchName): boolean =>
  * options.
  */
 export interface Row {
-  readonly question: CheckRequest;
+  readonly request: CheckRequest;
   readonly results: readonly Result[];
   /**
    * The results that never affect the verdict. Most show whether a modified variant is better than
    * its base. The others come from searches that count only if they find a violation.
    */
-  readonly besideBase: readonly Result[];
+  readonly advisoryResults: readonly Result[];
   /**
    * Set if a modified variant fails, and its base was shown to fail too. It never affects the
    * verdict.
@@ -187,10 +187,10 @@ export const isLivelock = (result: Result): boolean =>
  * Tests whether a modified variant has a stable leader in the table's scenario, although its base
  * livelocks there.
  */
-export const curesLivelock = (row: Row): boolean =>
+export const fixesLivelock = (row: Row): boolean =>
   listScenarioResults(row).some(
     ({ property, verdict }) => property === eventuallyStableLeader.name && verdict === "holds",
-  ) && row.besideBase.some((each) => each.search.aside === "base" && isLivelock(each));
+  ) && row.advisoryResults.some((each) => each.search.aside === "base" && isLivelock(each));
 
 /** Puts first the results that a reader most needs to see. Equal ones keep the order of their tasks. */
 export const sortResults = (results: readonly Result[]): Result[] =>

@@ -21,7 +21,7 @@ import { afterThrow, rethrowCrash } from "./failures.ts";
 import type { Plan } from "./plan.ts";
 import { isEndedBy } from "./policy.ts";
 import type { Result, Row } from "./result.ts";
-import { leaveOpen, type Executor, type Task } from "./task.ts";
+import { reportUnfinishedTask, type Executor, type Task } from "./task.ts";
 import { assessWholeCheck } from "./whole-check.ts";
 
 /** Is called after each task, with what is known and the tasks that may still run. */
@@ -46,9 +46,9 @@ export async function runChecks(
   const rows = await Promise.all(plans.map((plan, i) => collect(plan, started[i]!, onProgress)));
   // A crash in the comparison with the base does not affect the verdict, and the output reports it.
   // So do not rethrow that one.
-  const needed = rows.flatMap(({ results, besideBase }) => [
+  const needed = rows.flatMap(({ results, advisoryResults }) => [
     ...results,
-    ...besideBase.filter(({ property }) => property !== baseComparison.name),
+    ...advisoryResults.filter(({ property }) => property !== baseComparison.name),
   ]);
   if (decideOverallVerdict(...rows) !== "fail") rethrowCrash(needed);
   return await Promise.all(
@@ -73,7 +73,7 @@ async function collect(
   started: readonly StartedTask[],
   onProgress: OnProgress,
 ): Promise<Row> {
-  let row: Row = { question: plan.question, results: plan.omitted, besideBase: [] };
+  let row: Row = { request: plan.request, results: plan.omitted, advisoryResults: [] };
   for (const [i, { task, cancellation, pendingResults }] of started.entries()) {
     if (task.role === "shortcut") continue;
     const results = cancellation.signal.aborted ? reportCancelled(task) : await pendingResults;
@@ -81,7 +81,7 @@ async function collect(
     row = {
       ...row,
       results: [...row.results, ...counted],
-      besideBase: [...row.besideBase, ...shown],
+      advisoryResults: [...row.advisoryResults, ...shown],
     };
     cancelPointless(started.slice(i + 1), counted);
     onProgress(row, plan.tasks.slice(i + 1));
@@ -120,7 +120,7 @@ function startTask(task: Task, earlier: readonly StartedTask[], execute: Executo
     task,
     proofs,
     cancellation,
-    pendingResults: run().catch((error: unknown) => leaveOpen(task, afterThrow(error))),
+    pendingResults: run().catch((error: unknown) => reportUnfinishedTask(task, afterThrow(error))),
   };
 }
 
@@ -144,4 +144,4 @@ function cancelPointless(later: readonly StartedTask[], results: readonly Result
  * it gets no results.
  */
 const reportCancelled = (task: Task): Result[] =>
-  task.unlessProved === undefined ? leaveOpen(task, afterEnd) : [];
+  task.unlessProved === undefined ? reportUnfinishedTask(task, afterEnd) : [];

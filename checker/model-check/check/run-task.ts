@@ -23,7 +23,7 @@ import { selectMethods } from "./methods.ts";
 import { isEndedByFinding } from "./policy.ts";
 import type { Result } from "./result.ts";
 import { runComparison } from "./run-comparison.ts";
-import { leaveOpen, type Task } from "./task.ts";
+import { reportUnfinishedTask, type Task } from "./task.ts";
 import { toResults } from "./to-results.ts";
 
 interface TaskContext {
@@ -54,7 +54,11 @@ export async function runTask(
       onDecided(soFar.filter((each) => isViolation(each) || each.verdict === "holds"));
     });
   } catch (error) {
-    return leaveOpen(task, { ...afterThrow(error), ...limits.options.reached }, violations);
+    return reportUnfinishedTask(
+      task,
+      { ...afterThrow(error), ...limits.options.reached },
+      violations,
+    );
   }
 }
 

@@ -25,7 +25,7 @@ import type { Executor } from "./task.ts";
  * which properties held in the retry.
  */
 export async function retryWithShortestTimeout(row: Row, execute: Executor): Promise<Row> {
-  const plan = isTooLarge(row) ? planRetry(row.question) : null;
+  const plan = isTooLarge(row) ? planRetry(row.request) : null;
   if (plan === null) return row;
 
   const retry = await runCheck(plan, execute);
@@ -40,16 +40,16 @@ export async function retryWithShortestTimeout(row: Row, execute: Executor): Pro
   if (held.length === 0) return row;
   return {
     ...row,
-    withShorterTimeout: { electionTick: plan.question.options.electionTick!, held },
+    withShorterTimeout: { electionTick: plan.request.options.electionTick!, held },
   };
 }
 
 function isTooLarge(row: Row): boolean {
-  const { scenario } = row.question.options;
+  const { scenario } = row.request.options;
   const isUsersOwn = typeof scenario === "string" ? isJsonFile(scenario) : scenario !== undefined;
   // The rows of a comparison must keep the same settings.
-  if (!isUsersOwn || row.question.isCompared) return false;
-  if (row.question.timeline !== undefined) return false;
+  if (!isUsersOwn || row.request.isCompared) return false;
+  if (row.request.timeline !== undefined) return false;
 
   const failure = findPrimaryFailure(row);
   if (failure?.verdict !== "unknown" || failure.cause === "suspicion") return false;

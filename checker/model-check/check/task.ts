@@ -54,7 +54,7 @@ export type Executor = (task: Task, cancellation: AbortSignal) => Promise<Result
  * @param known - The results that the task had already decided. After a limit, all are kept. After
  *   an error, only the counterexamples are, because "holds" can no longer be trusted.
  */
-export function leaveOpen(
+export function reportUnfinishedTask(
   { search, properties }: Task,
   why: Decision & Partial<Pick<Provenance, "states">>,
   known: readonly Result[] = [],

@@ -21,7 +21,7 @@ const wholeCheck = { kind: "wholeCheck", id: "whole-check", where: "in the whole
 
 /** Returns a result for each thing that none of the tasks has exercised. */
 export function assessWholeCheck(row: Row, tasks: readonly Task[]): Result[] {
-  const { question: request, results } = row.question.variant.rollout ? toRowOfNew(row) : row;
+  const { request, results } = row.request.variant.rollout ? toRowOfNew(row) : row;
   const gaps = listGaps(
     markGlimpses(results, tasks),
     request.named,

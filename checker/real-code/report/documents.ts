@@ -118,7 +118,7 @@ export function buildTestReport(
     repeats: { ...repeats, ...(firstDifference && { firstDifference: firstDifference.text }) },
     run: { seconds: Number(seconds.toFixed(1)), jobs: options.jobs },
   };
-  const { answer } = decide(listTestResults(findings), listNamedProperties(findings));
+  const { verdict: answer } = decide(listTestResults(findings), listNamedProperties(findings));
   return { answer, ...findings };
 }
 

@@ -59,7 +59,7 @@ function summarizeReplay(
   const result = { property: file.saved.property, verdict: replayVerdicts[file.outcome] };
   return {
     file: file.path,
-    answer: decide([result]).answer,
+    answer: decide([result]).verdict,
     ...result,
     reason: describeOutcome(file, context.known),
     replays: file.runs.length,

@@ -138,8 +138,8 @@ test.for([
       writeStep("return base(node, input, rules);", `extends: "${base}"`),
     );
     const row = buildRow(mine, [livelock]);
-    const question = { ...row.question, variant };
+    const request = { ...row.request, variant };
     const baseFailure = { base: base!, when: "sameActions" } as const;
-    expect(chooseHint({ ...row, question, baseFailure })).toContain(`such as ${cured}.`);
+    expect(chooseHint({ ...row, request, baseFailure })).toContain(`such as ${cured}.`);
   },
 );

@@ -12,10 +12,10 @@ export const thrown = notRun("LogMatching", afterError("the module threw"));
 /** Until the test ends, each row that has a task gets the result at its position. */
 export const answerWith = (...results: readonly Result[]) =>
   vi.spyOn(runPlan, "runChecks").mockImplementation((plans) => {
-    const rows = plans.map(({ question, tasks }, i) => ({
-      question,
+    const rows = plans.map(({ request, tasks }, i) => ({
+      request,
       results: tasks.length > 0 ? [results[i]!] : [],
-      besideBase: [],
+      advisoryResults: [],
     }));
     return Promise.resolve(rows);
   });

@@ -152,7 +152,7 @@ test.for([
   ["etcd-3.4+prevote", false],
 ] as const)("a search on %s also shows the steps that differ: %s", ([variant, differs]) => {
   const row = buildRow(variant, [stable], { properties: [stable.property] });
-  const comparison = otherVariant.compareSteps(example, row.question.variant);
+  const comparison = otherVariant.compareSteps(example, row.request.variant);
   const screen = formatReplayVerdict({ ...row, trace: example }, comparison, undefined).join(" ");
   expect(/repeated too\. The first event that differs/.test(screen)).toBe(differs);
   expect(screen).not.toContain("No step");
@@ -162,7 +162,7 @@ const finite: Trace = { ...start, claim: { kind: "counterexample", property: "No
 
 function buildAnswer(trace: Trace, ...results: Result[]): ReplayVerdict {
   const row = buildRow("etcd-3.5", results, { properties: [stable.property] });
-  return { ...row, question: { ...row.question, label: "a.json" }, trace };
+  return { ...row, request: { ...row.request, label: "a.json" }, trace };
 }
 
 const flatten = (lines: readonly string[]): string => lines.join(" ").replaceAll(/ +/g, " ");
@@ -175,12 +175,12 @@ test.for([
   ([fsync, hasCaveat]) => {
     const stall = { ...start.steps[0]!, action: { kind: "stallDisk", member: "mn-1" } } as const;
     const answer = buildAnswer({ ...finite, steps: [...start.steps, stall] }, safe);
-    const { variant } = answer.question;
-    const question = {
-      ...answer.question,
+    const { variant } = answer.request;
+    const request = {
+      ...answer.request,
       variant: { ...variant, rules: { ...variant.rules, fsync } },
     };
-    const screen = flatten(formatReplayVerdict({ ...answer, question }, null, undefined));
+    const screen = flatten(formatReplayVerdict({ ...answer, request }, null, undefined));
     expect(screen.includes("does not say when it syncs")).toBe(hasCaveat);
   },
 );

@@ -10,16 +10,16 @@ import { verdicts, type PropertyResult, type Verdict } from "#checker/verdict/re
 const about = (property: string, verdict: Verdict) => ({ property, verdict, message: verdict });
 
 test("no results are no PASS", () => {
-  expect(decide([]).answer).toBe("unknown");
+  expect(decide([]).verdict).toBe("unknown");
 });
 
-test("a doubt is an objection even beside a violation of the same property", () => {
+test("an unknown result prevents a PASS even beside a violation of the same property", () => {
   const [holds, doubt, violation] = (["holds", "unknown", "violated"] as const).map((verdict) =>
     about("NoPanic", verdict),
   ) as PropertyResult[];
   expect(decide([holds!, doubt!, violation!])).toEqual({
-    answer: "fail",
-    objections: [doubt, violation],
+    verdict: "fail",
+    blockingResults: [doubt, violation],
   });
 });
 
@@ -33,7 +33,7 @@ test.for(["holds", "none found"] as const)(
         const xml = formatResultsAsJunit([group], 0);
         const count = (tag: string) => xml.split(`<${tag} `).length - 1;
 
-        const { answer } = decide(results);
+        const { verdict: answer } = decide(results);
         const successes = results.filter(({ verdict }) => verdict === success);
         expect(count("failure") === 0, `${first}, ${second}`).toBe(answer === "pass");
         expect(count("testcase") - count("failure") - count("skipped")).toBe(successes.length);

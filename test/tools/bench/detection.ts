@@ -23,7 +23,7 @@ import { planCheck } from "#checker/model-check/check/plan.ts";
 import { createCheckRequest } from "#checker/model-check/check/check-request.ts";
 import { sortResults, type Result } from "#checker/model-check/check/result.ts";
 import { runCheck } from "#checker/model-check/check/run-plan.ts";
-import { leaveOpen, type Executor, type Task } from "#checker/model-check/check/task.ts";
+import { reportUnfinishedTask, type Executor, type Task } from "#checker/model-check/check/task.ts";
 import { resolveVariant } from "#checker/model-check/options/setup.ts";
 import { isModulePath } from "#checker/model-check/modules/loading/compile.ts";
 import { mutantVariants } from "#checker/model-check/modules/mutants.ts";
@@ -141,7 +141,7 @@ async function detect(
   const execute: Executor = async (task, cancellation) => {
     await turn.acquire();
     try {
-      if (attempts.at(-1)?.violation !== undefined) return leaveOpen(task, afterEnd);
+      if (attempts.at(-1)?.violation !== undefined) return reportUnfinishedTask(task, afterEnd);
       const before = process.cpuUsage();
       const results = await pool.execute(task, cancellation);
       const { user, system } = process.cpuUsage(before);

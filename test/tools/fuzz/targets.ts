@@ -234,8 +234,8 @@ async function fuzzReport(random: SeededRandom): Promise<string | null> {
     notes: [text()],
     bounds: { scenario: text() },
   } as const;
-  const question = { ...createCheckRequest(resolveVariant("etcd-3.6")), label: text() };
-  const rows = [{ question, results: [result], besideBase: [] }];
+  const request = { ...createCheckRequest(resolveVariant("etcd-3.6")), label: text() };
+  const rows = [{ request, results: [result], advisoryResults: [] }];
 
   const xml = findCliOutcomeProblem(
     { exit: 0, out: escapeControlCharacters(formatJunitReport(rows)), error: "" },

@@ -13,7 +13,7 @@ import { attempt, delay, memoize, noop } from "es-toolkit";
 
 import { afterError, afterLimit } from "#checker/verdict/decide-verdict.ts";
 import type { Result } from "#checker/model-check/check/result.ts";
-import { leaveOpen, type Executor, type Task } from "#checker/model-check/check/task.ts";
+import { reportUnfinishedTask, type Executor, type Task } from "#checker/model-check/check/task.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
 import { formatCountWithNoun } from "#traces/util/format.ts";
 import type { StopConditions } from "#checker/core/default-limits.ts";
@@ -90,14 +90,14 @@ export class TaskQueue {
         this.#awaitLimit(request, cancellation),
       ]);
       if (Array.isArray(outcome)) return outcome;
-      return leaveOpen(
+      return reportUnfinishedTask(
         task,
         afterLimit(outcome),
         cancellation.aborted ? [] : readProgress(request),
       );
     } catch (error) {
       const problem = `--queue: ${describeTask(task)}: ${toPlainLine((error as Error).message)}`;
-      return leaveOpen(task, afterError(problem), readProgress(request));
+      return reportUnfinishedTask(task, afterError(problem), readProgress(request));
     } finally {
       this.#withdraw(request);
     }

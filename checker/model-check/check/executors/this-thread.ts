@@ -5,7 +5,7 @@
 
 import type { Property } from "#checker/core/properties/properties.ts";
 import { runTask } from "#checker/model-check/check/run-task.ts";
-import { leaveOpen, type Executor } from "#checker/model-check/check/task.ts";
+import { reportUnfinishedTask, type Executor } from "#checker/model-check/check/task.ts";
 import { afterLimit } from "#checker/verdict/decide-verdict.ts";
 import {
   computeDeadlineMs,
@@ -29,7 +29,7 @@ export function createLocalExecutor(
         awaitTurn: () => turn.passIfOver(),
       });
       const limit = limits.findStopReason();
-      if (limit !== null) return leaveOpen(task, afterLimit(limit));
+      if (limit !== null) return reportUnfinishedTask(task, afterLimit(limit));
       return await runTask(task, { limits, customProperties });
     } finally {
       void turn.end();

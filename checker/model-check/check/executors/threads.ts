@@ -13,7 +13,7 @@ import type { Worker } from "node:worker_threads";
 import { clamp, noop } from "es-toolkit";
 
 import type { Result } from "#checker/model-check/check/result.ts";
-import { leaveOpen, type Task } from "#checker/model-check/check/task.ts";
+import { reportUnfinishedTask, type Task } from "#checker/model-check/check/task.ts";
 import { afterLimit } from "#checker/verdict/decide-verdict.ts";
 import { afterThrow } from "#checker/model-check/check/failures.ts";
 import { computeDeadlineMs, type StopConditions } from "#checker/core/default-limits.ts";
@@ -90,7 +90,7 @@ export class ThreadPool {
         return Date.now() >= deadlineMs ? "time" : null;
       };
       const limit = findLimit();
-      if (limit !== null) return leaveOpen(task, afterLimit(limit));
+      if (limit !== null) return reportUnfinishedTask(task, afterLimit(limit));
       return await this.#ask(task, turn, deadlineMs, findLimit, onDecided);
     } finally {
       void turn.end();
@@ -153,13 +153,15 @@ export class ThreadPool {
         if (response.kind === "done") return decided;
       }
       const limit = findLimit();
-      if (limit !== null) return leaveOpen(task, { ...afterLimit(limit), states }, decided);
+      if (limit !== null)
+        return reportUnfinishedTask(task, { ...afterLimit(limit), states }, decided);
       if (!this.#abandoned.has(worker)) throw new Error("a thread ended without a result");
     } catch (error) {
       // A thread's error reaches all of its tasks, but only the one that was running is to blame. The cell is
       // still 0 if the thread has failed while loading.
       const blamedId = Atomics.load(activeRequest, 0) || id;
-      if (blamedId === id) return leaveOpen(task, { ...afterThrow(error), states }, decided);
+      if (blamedId === id)
+        return reportUnfinishedTask(task, { ...afterThrow(error), states }, decided);
     } finally {
       clearInterval(watch);
       this.#busy.delete(id);

@@ -18,8 +18,8 @@ import {
 } from "#checker/model-check/methods/comparison/figures.ts";
 import { formatList, formatWithThousandsSeparators as formatCount } from "#traces/util/format.ts";
 
-export const findComparison = ({ results, besideBase }: Row): Result | undefined =>
-  [...results, ...besideBase].find(({ comparison }) => comparison !== undefined);
+export const findComparison = ({ results, advisoryResults }: Row): Result | undefined =>
+  [...results, ...advisoryResults].find(({ comparison }) => comparison !== undefined);
 
 /**
  * The name of each measure in the claim "no worse in …". It is a record, so that a new measure
@@ -40,7 +40,7 @@ const measureNames: Record<Measure, string> = {
  * Everything that the comparison measures. The output lists it, because a variant can be worse in
  * other ways, such as by sending twice as many heartbeats.
  */
-export const comparedFigures = formatList(uniq(Object.values(measureNames)), "or");
+export const comparedMeasures = formatList(uniq(Object.values(measureNames)), "or");
 
 /**
  * Describes the largest regression and the largest improvement. If the user has not asked for the
@@ -70,7 +70,7 @@ export function describeComparison({ comparison, bounds }: Result, isAsked = tru
 
   const sizes = formatBounds({ members: bounds!.members! });
   const extent = [`${formatCount(cases)} simulated cases with ${sizes}`, ...gaps].join("; ");
-  const scope = `in ${comparedFigures}, over ${extent}. Other messages were not counted`;
+  const scope = `in ${comparedMeasures}, over ${extent}. Other messages were not counted`;
   if (gain === undefined) return { status: "no worse", text: scope };
   return { status: "better", text: `${describeMeans(gain)}. No worse ${scope}` };
 }
@@ -94,7 +94,7 @@ function describeGaps({ untriedCases, undecidedCases }: Comparison): string[] {
 
 /** Returns a text such as "if the leader crashes, a write takes 3.3 s instead of 2.1 s (3 members)". */
 export const describeMeasuredDifference = (difference: Difference, basis = ""): string =>
-  `if ${difference.description}, ${describeFigures(difference)} (${basis}${difference.members} members)`;
+  `if ${difference.description}, ${describeMeasurements(difference)} (${basis}${difference.members} members)`;
 
 const subjects: Record<Exclude<Measure, "elections" | "failedTransfers" | "snapshots">, string> = {
   read: "a read",
@@ -105,7 +105,7 @@ const subjects: Record<Exclude<Measure, "elections" | "failedTransfers" | "snaps
 };
 
 /** Returns a text such as "a write takes 3.3 s instead of 2.1 s". */
-export function describeFigures({ measure, changed, base }: Difference): string {
+export function describeMeasurements({ measure, changed, base }: Difference): string {
   if (measure === "failedTransfers")
     return `${Math.round(100 * changed.mean)} % of transfers fail instead of ${Math.round(100 * base.mean)} %`;
   // Use enough digits that the two numbers do not look equal.

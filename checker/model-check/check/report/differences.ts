@@ -22,7 +22,7 @@ import { formatCountWithNoun, formatList } from "#traces/util/format.ts";
  */
 export function contrastRows(rows: readonly Row[], verbose = false): string[] {
   const variants = uniqBy(
-    rows.map(({ question: request }) => request.variant),
+    rows.map(({ request }) => request.variant),
     ({ name }) => name,
   );
   if (variants.length === 1) return [];

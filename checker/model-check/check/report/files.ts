@@ -51,8 +51,8 @@ const checkFileName =
   /^(index\.html|report\.json|junit\.xml|trace\.json|(row-\d+-)?(worse\.(html|json)|stuck\.json)|row-\d+\.json|row-\d+(-loop-\d+)?\.html)$/;
 
 /** Returns a path such as traces-out/etcd-3.4-vs-etcd-3.5. */
-export function nameDirectory(rows: readonly { readonly question: CheckRequest }[]): string {
-  const variants = uniq(rows.map(({ question: request }) => request.variant.name));
+export function nameDirectory(rows: readonly { readonly request: CheckRequest }[]): string {
+  const variants = uniq(rows.map(({ request }) => request.variant.name));
   return join("traces-out", sanitizeFileName(variants.join("-vs-")));
 }
 

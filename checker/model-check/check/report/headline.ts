@@ -22,7 +22,7 @@ import {
 import { describeBug } from "#checker/model-check/check/known-bugs.ts";
 import { isAboutOneScenario, type CheckRequest } from "#checker/model-check/check/check-request.ts";
 import {
-  curesLivelock,
+  fixesLivelock,
   isInTable,
   isLivelock,
   type Result,
@@ -38,7 +38,7 @@ import { matchesName } from "#checker/model-check/options/property-files.ts";
 import { resolveScenario } from "#checker/model-check/options/setup.ts";
 import { listUnsupported, type OptionalFeature } from "#model/cluster/variants/unsupported.ts";
 import { endSentence, formatList } from "#traces/util/format.ts";
-import { comparedFigures, describeComparison, findComparison } from "./comparison.ts";
+import { comparedMeasures, describeComparison, findComparison } from "./comparison.ts";
 import { formatLacks } from "./differences.ts";
 import { buildOutageReport } from "./outages.ts";
 import { findShownBug } from "./known-bugs.ts";
@@ -57,7 +57,7 @@ export function formatHeadline(row: Row): string {
  * is only one, and otherwise the variant.
  */
 function describeSubject(row: Row) {
-  const { question: request } = row;
+  const { request } = row;
   const isOneScenario = coversOneScenario(row);
   const subject = isOneScenario ? request.label : withChanges(request.label, request);
   return {
@@ -72,7 +72,7 @@ function describeSubject(row: Row) {
 
 function describeFailure(row: Row, failure: Result): string {
   const { subject, afterName, scenario } = describeSubject(row);
-  const { rollout } = row.question.variant;
+  const { rollout } = row.request.variant;
   const blamed = rollout === undefined ? subject : nameBlamed(rollout, failure) + afterName;
   const problem = `${describeOutcome(failure)}${scenario || locate(failure)}: ${explain(failure)}`;
   return (
@@ -92,7 +92,7 @@ function describeEstimate(row: Row): string {
 
 function describePass(row: Row): string {
   const { subject, afterName, scenario } = describeSubject(row);
-  const { variant, options } = row.question;
+  const { variant, options } = row.request;
   const { rollout } = variant;
 
   const searched = listSearchedProperties(row);
@@ -112,7 +112,7 @@ function describePass(row: Row): string {
  * Lists the properties that the user or the scenario has named, apart from those that were only
  * estimated or were skipped. Those have not been searched for violations.
  */
-function listSearchedProperties({ question: request, results }: Row): string[] {
+function listSearchedProperties({ request, results }: Row): string[] {
   const unsearched = results
     .filter(({ verdict, cause }) => verdict === "estimated" || cause === "skipped")
     .map(({ property }) => property);
@@ -123,10 +123,7 @@ function listSearchedProperties({ question: request, results }: Row): string[] {
  * Says that the base fails too, if it does. From the same initial state it may fail in a different
  * way, so the wording is stronger only if the same actions make it fail.
  */
-export function describeBaseFailure(
-  { baseFailure, question: request }: Row,
-  failure: Result,
-): string {
+export function describeBaseFailure({ baseFailure, request }: Row, failure: Result): string {
   if (baseFailure === undefined) return "";
   const { rollout } = request.variant;
   const base = ` ${rollout ? `The base of ${rollout.to.name}` : "Its base"}, ${baseFailure.base},`;
@@ -139,15 +136,15 @@ export function describeBaseFailure(
  * its purpose. An unsafe variant gets no such credit.
  */
 function describeFixedLivelock(row: Row, failure: Result): string {
-  if (!curesLivelock(row) || isInTable(failure.search) || isAboutSafety(failure)) return "";
-  return ` In rejoin, ${row.question.variant.name} does fix the livelock of its base.`;
+  if (!fixesLivelock(row) || isInTable(failure.search) || isAboutSafety(failure)) return "";
+  return ` In rejoin, ${row.request.variant.name} does fix the livelock of its base.`;
 }
 
 /** Warns that some of a variant's code never ran. The line "Undecided" of the output says which. */
 function describeUntestedPart(rows: readonly Row[]): string {
   const names = rows
     .filter(({ results }) => results.some(isUntestedPart))
-    .map(({ question: request }) => request.variant.rollout?.to.name ?? request.variant.name);
+    .map(({ request }) => request.variant.rollout?.to.name ?? request.variant.name);
   if (names.length === 0) return "";
   return ` Only a part of ${rows.length === 1 ? "the change" : formatList(uniq(names))} was tested.`;
 }
@@ -158,7 +155,7 @@ const isUntestedPart = (result: Result): boolean =>
   result.reason !== unmeasuredObject;
 
 /** Says what a PASS has left out, as in " It declares no reads, so those were not tried.". */
-function describeUnsupported({ question: request }: Row): string {
+function describeUnsupported({ request }: Row): string {
   const { rules, rollout } = request.variant;
   if (rollout === undefined) return describeDeclaration("It", listUnsupported(rules), "");
 
@@ -190,12 +187,12 @@ function describeDeclaration(
  */
 function stateDifference(row: Row): string {
   const { status, text } = describeComparison(findComparison(row)!);
-  const { name } = row.question.variant.base!;
+  const { name } = row.request.variant.base!;
   const finding =
     status === "worse"
       ? `is worse than ${name} in some cases`
-      : `was not found to be worse than ${name} in ${comparedFigures}`;
-  return row.question.isCompared && status === "worse" ? `${finding}: ${text}` : finding;
+      : `was not found to be worse than ${name} in ${comparedMeasures}`;
+  return row.request.isCompared && status === "worse" ? `${finding}: ${text}` : finding;
 }
 
 /**
@@ -214,7 +211,7 @@ export function stateHeadline(rows: readonly Row[]): { answer?: OverallVerdict; 
     // Whether the headline has a verdict must depend on the options, and not on which searches the
     // suite happens to have.
     const isFinding =
-      isOnlyEstimated(rows) || rows.every(({ question: request }) => isAboutOneScenario(request));
+      isOnlyEstimated(rows) || rows.every(({ request }) => isAboutOneScenario(request));
     return { ...(!isFinding && { answer }), text: stateComparison(rows) };
   }
   const text = formatHeadline(rows[0]!);
@@ -223,7 +220,7 @@ export function stateHeadline(rows: readonly Row[]): { answer?: OverallVerdict; 
 
 /** Sums up several suites, as in "1 of 2 variants violates a property.". */
 function countVerdicts(rows: readonly Row[]): string {
-  const areVariants = rows.every(({ question: request }) => request.label === request.variant.name);
+  const areVariants = rows.every(({ request }) => request.label === request.variant.name);
   const all = `${rows.length} ${areVariants ? "variants" : "rows"}`;
   const answer = decideOverallVerdict(...rows);
   const count = rows.filter((row) => decideOverallVerdict(row) === answer).length;
@@ -244,14 +241,14 @@ function countVerdicts(rows: readonly Row[]): string {
 export function formatRowHeadline(row: Row): string {
   const bug = findShownBug(row);
   if (bug === undefined) return formatHeadline(row);
-  return `${withChanges(row.question.label, row.question)} ${describeBug(bug)}.`;
+  return `${withChanges(row.request.label, row.request)} ${describeBug(bug)}.`;
 }
 
 /** Returns the finding of a comparison, as in "In the scenario rejoin, only etcd-3.5 always elects …". */
 export function stateComparison(rows: readonly Row[]): string {
   const scenario = nameScenario(rows);
   if (isOnlyEstimated(rows)) return `Estimated time until a leader is stable in ${scenario}.`;
-  const listed = uniq(rows.flatMap(({ question: request }) => listOwnProperties(request)));
+  const listed = uniq(rows.flatMap(({ request }) => listOwnProperties(request)));
   const only = listed.length > 0 ? ` The scenario asks only for ${formatList(listed)}.` : "";
   return `In ${scenario}, ${compareRows(rows)}.${only}${describeUntestedPart(rows)}${warnOfZeroDelay(rows)}${listSkipped(rows)}`;
 }
@@ -261,8 +258,7 @@ const listOwnProperties = ({ named, options }: CheckRequest): readonly string[] 
   named.length > 0 ? [] : (resolveScenario(options.scenario ?? "rejoin").properties ?? []);
 
 function compareRows(rows: readonly Row[]): string {
-  const listLabels = (some: readonly Row[]) =>
-    formatList(some.map(({ question: request }) => request.label));
+  const listLabels = (some: readonly Row[]) => formatList(some.map(({ request }) => request.label));
 
   const stable = rows.filter(alwaysElectsLeader);
   const livelocked = rows.filter(failsByLivelock);
@@ -326,9 +322,9 @@ function locate(failure: Result): string {
 }
 
 function nameScenario(rows: readonly Row[]): string {
-  const names = uniq(rows.map(({ question: request }) => findScenario(request).name));
+  const names = uniq(rows.map(({ request }) => findScenario(request).name));
   const noun = names.length === 1 ? "scenario" : "scenarios";
-  return withChanges(`the ${noun} ${formatList(names)}`, rows[0]!.question);
+  return withChanges(`the ${noun} ${formatList(names)}`, rows[0]!.request);
 }
 
 /**
@@ -382,7 +378,7 @@ function listSkippedInRollout(row: Row): string {
 
 /** Names what `--skip` has left out, including the properties that depend on those that it names. */
 function nameSkipped(rows: readonly Row[]): string[] {
-  const { skip = [] } = rows[0]!.question.options;
+  const { skip = [] } = rows[0]!.request.options;
   const implied = rows
     .flatMap(({ results }) => results)
     .filter((result) => result.cause === "skipped" && !isAboutSafety(result))

@@ -60,11 +60,11 @@ export function summarizeRow(row: Row, saved?: SavedFiles): RowSummary {
   const properties = selectForEachProperty(row.results).map(
     (result) => [result.property, summarizeProperty(result, row, saved)] as const,
   );
-  const { rollout, rules } = row.question.variant;
+  const { rollout, rules } = row.request.variant;
   const unsupported = listUnsupported(rules);
   return {
-    label: row.question.label,
-    variant: row.question.variant.name,
+    label: row.request.label,
+    variant: row.request.variant.name,
     verdict: decideOverallVerdict(row),
     ...(failure && { culprit: failure.property }),
     ...pickDefined(row, ["baseFailure"]),
@@ -83,8 +83,8 @@ export function summarizeRow(row: Row, saved?: SavedFiles): RowSummary {
 }
 
 export const listSearchResults = (row: Row, saved?: SavedFiles): ReportedResult[] =>
-  [...row.results, ...row.besideBase].map((result) => ({
-    label: row.question.label,
+  [...row.results, ...row.advisoryResults].map((result) => ({
+    label: row.request.label,
     property: result.property,
     search: result.search.id,
     kind: toReportedKind(result.search.kind),
@@ -132,7 +132,7 @@ function nameScope({ kind, id, scenario }: SearchName): Pick<ScopeSummary, "kind
  * Returns the scenario's name as the user gave it. `--set` appends to the name internally, but a
  * script looks for the original.
  */
-function nameAskedScenario({ search }: Result, { question: { options } }: Row) {
+function nameAskedScenario({ search }: Result, { request: { options } }: Row) {
   if (options.set === undefined || !isInTable(search)) return {};
   return { scenario: resolveScenario(options.scenario ?? "rejoin").name };
 }

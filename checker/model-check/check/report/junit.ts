@@ -24,7 +24,7 @@ import { describeCell } from "./table.ts";
 
 export function formatJunitReport(rows: readonly Row[], elapsedMs = 0): string {
   const groups = rows.map((row) => {
-    const { label, named } = row.question;
+    const { label, named } = row.request;
     const { properties } = summarizeRow(row);
     const results = selectForEachProperty(row.results).map((result) => ({
       ...describeResult(result, row),
@@ -44,7 +44,7 @@ function describeResult(result: Result, row: Row): WordedResult {
   const message = baseNote === "" ? finding : endSentence(finding) + baseNote;
   const events =
     isPrimaryFailure && isViolation(result) ? formatCounterexampleTable(result.trace) : [];
-  const headline = `${row.question.label}, ${result.property}: ${finding}`;
+  const headline = `${row.request.label}, ${result.property}: ${finding}`;
   return { ...result, message, details: compact([headline, events.join("\n")]).join("\n\n") };
 }
 

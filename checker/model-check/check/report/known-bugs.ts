@@ -57,7 +57,7 @@ export function listKnownBugs(variant: RaftVariant): string[] {
 
 /** Returns a sentence if a row's counterexample may show a known bug, or if a comparison would hide one. */
 export function describeKnownBug(row: Row): string | null {
-  const { question: request } = row;
+  const { request } = row;
   const { name, base, rules } = request.variant;
   const bugs = listFoundBugs(request.variant);
   const listAll = (some: readonly BugFix[]) =>
@@ -82,7 +82,7 @@ export function describeKnownBug(row: Row): string | null {
 
 /** Returns the known bug that a row's counterexample shows, if the next fix of its release makes it harmless. */
 export function findShownBug(row: Row): BugFix | undefined {
-  const { base, release } = row.question.variant;
+  const { base, release } = row.request.variant;
   if (base !== undefined || release?.patch === undefined) return undefined;
   const fix = findNextBugFix(release.minor, release.patch);
   const failure = findPrimaryFailure(row);
@@ -91,7 +91,7 @@ export function findShownBug(row: Row): BugFix | undefined {
 }
 
 /** Tests whether the same actions are harmless once the variant has the rules that the fix has changed. */
-function isFixedBy(fix: BugFix, trace: Trace, { question: { variant } }: Row): boolean {
+function isFixedBy(fix: BugFix, trace: Trace, { request: { variant } }: Row): boolean {
   if (trace.claim.property !== fix.property || !isRepeatable(trace)) return false;
   const { earlyRead, repeatedRead, ...others } = variant.rules;
   const rules = { ...findReleaseVariant(fix.fixedIn)!.rules, ...others };

@@ -35,7 +35,7 @@ export type EstimatedRow = SimulatedRow & { readonly estimate: OutageEstimate };
 export const timeoutTitle = "election timeout";
 
 /** Returns null if the row has no timeline, or has also checked other properties. */
-export function toSimulatedRow({ question: request, results }: Row): SimulatedRow | null {
+export function toSimulatedRow({ request, results }: Row): SimulatedRow | null {
   const searched = results.filter(({ search }) => search.kind !== "wholeCheck");
   const isOnlySimulated = searched.every(({ property }) => property.startsWith("RecoveryTime"));
   if (searched.length === 0 || !isOnlySimulated) return null;

@@ -20,7 +20,7 @@ import type { Trace } from "#traces/format/documents.ts";
 import { Prose } from "#traces/render/html/page-helpers.tsx";
 import { renderDocument } from "#traces/render/html/page.tsx";
 import { stateHeadline, formatRowHeadline } from "./headline.ts";
-import { describeExtent, describeFigures, findComparison } from "./comparison.ts";
+import { describeExtent, describeMeasurements, findComparison } from "./comparison.ts";
 import { contrastRows } from "./differences.ts";
 import { buildOutageReport } from "./outages.ts";
 import {
@@ -41,7 +41,7 @@ export async function renderResultPage(rows: readonly Row[], pages: Pages): Prom
   const { answer, text: headline } = stateHeadline(rows);
   const title = answer === undefined ? headline : `${answer.toUpperCase()} · ${headline}`;
   const figures = rows.map((row) => ({
-    label: row.question.label,
+    label: row.request.label,
     recovery: row.results.find(({ recovery }) => recovery)?.recovery,
     stateSpace: linkLoops(row, pages),
   }));
@@ -215,7 +215,7 @@ function Differences({ row, pages }: { readonly row: Row; readonly pages: Pages 
   return (
     <section>
       <h2>
-        <Prose text={`${row.question.label} beside ${row.question.variant.base!.name}`} />
+        <Prose text={`${row.request.label} beside ${row.request.variant.base!.name}`} />
       </h2>
       <p class="bounds">
         {describeExtent(comparison)}. The figures are simulated means, with a latency of{" "}
@@ -233,7 +233,7 @@ function Differences({ row, pages }: { readonly row: Row; readonly pages: Pages 
                     <span class={each.direction === "worse" ? "unknown" : "pass"}>
                       {each.direction}
                     </span>{" "}
-                    · {describeFigures(each)}{" "}
+                    · {describeMeasurements(each)}{" "}
                     <span class="bounds">
                       ({each.differingRuns} of {each.runs} runs)
                     </span>

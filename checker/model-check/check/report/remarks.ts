@@ -29,7 +29,7 @@ import {
 } from "#checker/model-check/check/result.ts";
 import {
   buildAskedSetup,
-  instantSuffix,
+  zeroDelaySuffix,
   setsTimers,
   shortRejoinName,
 } from "#checker/model-check/check/suite/searches.ts";
@@ -59,7 +59,7 @@ export function describeScenarioBounds(rows: readonly Row[]): string[] {
     .filter(({ bounds, verdict }) => bounds && verdict !== "not checked")
     // Ignore the extra search with zero delay. A violation there is also one with a delay, and it
     // limits nothing that holds.
-    .filter(({ search }) => !search.id.endsWith(instantSuffix));
+    .filter(({ search }) => !search.id.endsWith(zeroDelaySuffix));
   const searched = results.filter(({ method }) => method !== "simulation");
   if (results.length === 0) return [];
 
@@ -68,7 +68,7 @@ export function describeScenarioBounds(rows: readonly Row[]): string[] {
   const isAsked = rows.every(coversOneScenario);
   // If the user has set the timers, the headline already states them.
   const namesTimeout =
-    isAsked && !setsTimers(rows[0]!.question) && results.some(dependsOnTimeoutLength);
+    isAsked && !setsTimers(rows[0]!.request) && results.some(dependsOnTimeoutLength);
   if (searched.length === 0)
     return compact([
       `Simulated with ${formatSharedBounds(results, namesTimeout)}.`,
@@ -168,7 +168,7 @@ function describeNewEntries(results: readonly Result[]): string {
 /** A built-in scenario's timeout may have been lengthened for progress (see `scenarioForProgress`). */
 function describeLongerTimeouts(rows: readonly Row[]): string {
   const longer = rows.flatMap((row) => {
-    const asked = buildAskedSetup(row.question).scenario.electionTick;
+    const asked = buildAskedSetup(row.request).scenario.electionTick;
     return listScenarioResults(row)
       .flatMap(({ bounds }) => bounds?.timeout ?? [])
       .filter(({ electionTick }) => electionTick > asked)
@@ -192,8 +192,7 @@ function describeExtent(results: readonly Result[], scenario: string): string {
 /** Says what rejoin is, unless the user has changed it. */
 export function introduceDefaultScenario(rows: readonly Row[]): string | null {
   const isDefault = rows.every(
-    ({ question: request }) =>
-      !request.options.set && buildAskedSetup(request).scenario.name === "rejoin",
+    ({ request }) => !request.options.set && buildAskedSetup(request).scenario.name === "rejoin",
   );
   return isDefault
     ? `In rejoin, ${formatBounds({ scenario: resolveScenario("rejoin").description })}.`
@@ -234,7 +233,7 @@ export function explainAssumptionMarker(results: readonly Result[]): string | nu
 
 /** Returns the sentences about one row that neither the first line nor the table has. */
 export function listNotes(row: Row): string[] {
-  const { label, isCompared } = row.question;
+  const { label, isCompared } = row.request;
   const failure = findPrimaryFailure(row);
   const problems = listUnexplained(row).map((result) => stateProblem(label, result));
 
@@ -244,7 +243,7 @@ export function listNotes(row: Row): string[] {
     failure && isViolation(failure) ? [failure] : row.results.filter(hasSelfContainedNotes);
   const clauses = [
     ...noted.flatMap((result) => listNotesOn(result, failure)),
-    ...describeChangedRecords(row.question),
+    ...describeChangedRecords(row.request),
     ...listScenarioGaps(row),
     ...listRejectedEstimates(row),
     ...listOmittedScenarios(row),
@@ -282,7 +281,7 @@ function listUnexplained(row: Row): Result[] {
   const undecided = others.filter(
     (each) => isInTable(each.search) && !isViolation(each) && each.reason !== failure.reason,
   );
-  const isInComparison = row.question.isCompared && coversOneScenario(row);
+  const isInComparison = row.request.isCompared && coversOneScenario(row);
   const isExplained = isLivelock(failure) && !failure.lacksQuorum;
   return isInComparison && !isExplained ? [failure, ...undecided] : undecided;
 }
@@ -329,7 +328,7 @@ function listOmittedScenarios({ results }: Row): string[] {
  * Warns of properties that a module's file exports but that were not checked. Only `--property`
  * asks for those.
  */
-function listOmittedProperties({ question: { variant, named } }: Row): string[] {
+function listOmittedProperties({ request: { variant, named } }: Row): string[] {
   return (named.length > 0 ? [] : listUncheckedExports(variant)).map(
     (name) =>
       `the module's export "${name}" was not checked. Pass its file to --property, or add it to variant.invariants`,
@@ -349,11 +348,11 @@ export function countStates(results: readonly Result[]): number {
 
 /** Lists every search of a row, with all of its bounds and results. */
 export function listDetails({
-  question: request,
+  request,
   results,
-  besideBase,
+  advisoryResults,
 }: Row): { title: string; items: string[] }[] {
-  const shown = [...results, ...besideBase].filter(({ cause }) => cause !== "ended");
+  const shown = [...results, ...advisoryResults].filter(({ cause }) => cause !== "ended");
   const searches = Map.groupBy(shown, ({ search, bounds }) => JSON.stringify([search.id, bounds]));
   return [...searches.values()].map((searchResults) => {
     const { search, bounds, comparison } = searchResults[0]!;
@@ -406,7 +405,7 @@ export function nameUnit({
  */
 export function recommendDefaultCheck(rows: readonly Row[]): string | null {
   const changes = rows
-    .map(({ question: request }) => request.variant)
+    .map(({ request }) => request.variant)
     .filter(({ base }) => base !== undefined)
     // A mutant has no file, and is known to be wrong.
     .filter(({ rules }) => rules.module === undefined || hasUserModule(rules));

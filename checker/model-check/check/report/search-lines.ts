@@ -64,8 +64,8 @@ const lineDefinitions: Record<
 };
 
 export function listSearchLines(row: Row): SearchLine[] {
-  if (row.question.variant.rollout !== undefined) return listRolloutLines(row);
-  const shown = [...row.results, ...row.besideBase].filter(
+  if (row.request.variant.rollout !== undefined) return listRolloutLines(row);
+  const shown = [...row.results, ...row.advisoryResults].filter(
     (result) =>
       !isInTable(result.search) &&
       result.search.aside !== "base" &&

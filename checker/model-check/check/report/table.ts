@@ -44,7 +44,7 @@ const usualTitles = ["Safety", "EventuallyStableLeader", "ElectionRounds", "Even
  * Tests whether all of a row's results are in the table. That also happens if the user names a
  * property that the suite searches only in rejoin.
  */
-export const coversOneScenario = ({ question: request, results }: Row): boolean =>
+export const coversOneScenario = ({ request, results }: Row): boolean =>
   isAboutOneScenario(request) ||
   results.every(
     ({ search, cause }) => isInTable(search) || search.kind === "wholeCheck" || cause === "skipped",
@@ -53,10 +53,10 @@ export const coversOneScenario = ({ question: request, results }: Row): boolean 
 /** Builds the table. A property gets a column only if it was checked for some row. */
 export function tabulate(rows: readonly Row[]): ResultTable {
   // A base is shown once, even if several changes extend it, or it is a row itself.
-  const labels = new Set(rows.map(({ question: request }) => request.label));
+  const labels = new Set(rows.map(({ request }) => request.label));
   const lines = rows.flatMap((row) => {
-    const { label, variant, named } = row.question;
-    const baseResults = row.besideBase.filter(({ search }) => search.aside === "base");
+    const { label, variant, named } = row.request;
+    const baseResults = row.advisoryResults.filter(({ search }) => search.aside === "base");
     const own = { label, columns: groupByTitle(listScenarioResults(row), named) };
     if (baseResults.length === 0) return [own];
 

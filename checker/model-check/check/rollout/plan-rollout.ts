@@ -26,7 +26,7 @@ import { shortRejoin, type SearchLister } from "#checker/model-check/check/suite
 import type { Task } from "#checker/model-check/check/task.ts";
 
 /** Returns the same request for the new variant alone. */
-export const askAboutNew = (request: CheckRequest): CheckRequest => ({
+export const toRequestForNewVariant = (request: CheckRequest): CheckRequest => ({
   ...request,
   variant: request.variant.rollout!.to,
 });
@@ -79,7 +79,7 @@ export const rejoinAfterRollout: SearchLister = (request) => {
   const fields = formatList(
     Object.entries(own).map(([name, value]) => `own.${name} = ${JSON.stringify(value)}`),
   );
-  return shortRejoin(askAboutNew(request)).map(({ setup, ...search }) => {
+  return shortRejoin(toRequestForNewVariant(request)).map(({ setup, ...search }) => {
     const cluster = listMemberStates(setup).map((member) => ({ ...member, own }));
     const description = "A follower rejoins in the cluster that the upgrade leaves behind.";
     const where = `in a rejoin with ${fields}, which no upgrade changes`;
@@ -92,9 +92,13 @@ export const rejoinAfterRollout: SearchLister = (request) => {
 };
 
 /** Returns all results in which the new variant ran, for the assessment of its coverage and its known bugs. */
-export function toRowOfNew({ question: request, results, besideBase }: Row): Row {
-  const passed = besideBase.filter(({ verdict }) => verdict !== "vacuous");
-  return { question: askAboutNew(request), results: [...results, ...passed], besideBase: [] };
+export function toRowOfNew({ request, results, advisoryResults }: Row): Row {
+  const passed = advisoryResults.filter(({ verdict }) => verdict !== "vacuous");
+  return {
+    request: toRequestForNewVariant(request),
+    results: [...results, ...passed],
+    advisoryResults: [],
+  };
 }
 
 /**

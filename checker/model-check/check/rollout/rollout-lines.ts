@@ -53,7 +53,7 @@ type Paragraph = readonly (string | false)[];
 /** Returns the lines for which the check has any results. A line without a title is a further paragraph. */
 export function listRolloutLines(row: Row) {
   return Object.entries(describers).flatMap(([title, describe]) => {
-    const results = [...row.results, ...row.besideBase].filter(
+    const results = [...row.results, ...row.advisoryResults].filter(
       (each) => chooseLine(each) === title,
     );
     if (results.length === 0) return [];
@@ -184,7 +184,7 @@ const warnOfSkippedLivelock = (results: Results) =>
  * Warns if only one initial leader was tried for a module, which may treat its members differently.
  * Built-in rules treat all alike.
  */
-function noteOneLeader(searched: Results, { question: request }: Row) {
+function noteOneLeader(searched: Results, { request }: Row) {
   const leaders = uniq(searched.map(({ search }) => search.id.split("/")[1]));
   return (
     runsModule(request.variant) && leaders.length === 1 && "Only one initial leader was tried."
@@ -235,7 +235,7 @@ function describeMixedVersions(results: Results, row: Row): Paragraph[] {
 function describeHealthyClusters(searched: Results, row: Row): string {
   const names = nameProperties(searched);
   // A module may transfer the leadership by itself, which does not count as a step-down.
-  const keeps = runsModule(row.question.variant)
+  const keeps = runsModule(row.request.variant)
     ? "keeps its leader, apart from leadership transfers,"
     : "keeps its leader";
   const claim = names === "StepDowns:0" ? keeps : `satisfies ${names}`;
@@ -285,7 +285,7 @@ function describeWrites(searched: Results): string {
   return `${search} found no write that a healthy mixed-version cluster with one new member fails to commit.${rest}`;
 }
 
-function describeAfterUpgrade(results: Results, { question: request }: Row): Paragraph[] {
+function describeAfterUpgrade(results: Results, { request }: Row): Paragraph[] {
   const { variant, options, named } = request;
   const { name, base } = variant.rollout!.to;
   const [leftBehind, defaultCheck] = partition(results, ({ search }) => search.id === leftBehindId);
@@ -374,7 +374,7 @@ function formatTimeouts(results: Results): string {
 }
 
 /** Returns clauses for what neither the first line nor the lines above say. */
-export function listRolloutNotes({ question: { variant } }: Row): string[] {
+export function listRolloutNotes({ request: { variant } }: Row): string[] {
   if (variant.rollout === undefined) return [];
   const { from, to } = variant.rollout;
   const borrowed = listDifferingRules(from.rules, to.rules).map((name) =>

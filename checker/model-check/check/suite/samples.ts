@@ -33,7 +33,7 @@ export const powerLossSample = inParts(8, randomFaults({ steps: 970_000, stream:
 export const shortTimedSample = timedFaults({ steps: 100_000, stream: 1, loadShare: 0 });
 export const longTimedSample = inParts(3, timedFaults({ steps: 300_000, stream: 0 }));
 export const shortRecovery = faultsThenRecovery({ steps: 50_000, stream: 1 });
-export const soleRecovery = recoveryOfOne({ steps: 2000, stream: 7 });
+export const singleMemberRecovery = recoveryOfOne({ steps: 2000, stream: 7 });
 /**
  * This search is not split into parts. It builds on the states that it has saved, and finds rare
  * unrecoverable states late, so two halves would miss them.

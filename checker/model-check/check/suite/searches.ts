@@ -122,7 +122,7 @@ export const inParts =
     });
 
 /** Repeats searches for the built-in variant that a modified variant extends. */
-export const ofBase =
+export const repeatForBase =
   (searches: SearchLister): SearchLister =>
   (request) =>
     searches(request).map((search) => ({
@@ -270,11 +270,11 @@ export const scenarioForProgress: SearchLister = (request) => {
   });
 };
 
-/** The suffix of the ID of a search from {@link withInstantMessages}. */
-export const instantSuffix = "/instant";
+/** The suffix of the ID of a search from {@link withZeroMessageDelay}. */
+export const zeroDelaySuffix = "/instant";
 
 /** Removes the delay from a scenario's searches. There are none if its other options are invalid without one. */
-export const withInstantMessages =
+export const withZeroMessageDelay =
   (listSearches: SearchLister): SearchLister =>
   (request) => {
     const options = {
@@ -284,7 +284,7 @@ export const withInstantMessages =
     try {
       return listSearches({ ...request, options }).map(({ name, ...search }) => {
         const where = `${name.where} with zero message delay`;
-        return { ...search, name: { ...name, id: name.id + instantSuffix, where } };
+        return { ...search, name: { ...name, id: name.id + zeroDelaySuffix, where } };
       });
     } catch (error) {
       if (error instanceof UsageError) return [];

@@ -33,9 +33,9 @@ import {
   tiedVotes,
 } from "./faults/elections.ts";
 import { firstTarget, hasLargeCluster, otherTargets } from "./faults/fault.ts";
-import { deafLeader, followerDisrupts, followerReturns } from "./faults/links.ts";
+import { leaderHearsMinority, followerDisrupts, followerReturns } from "./faults/links.ts";
 import { jointRemoval, leaderLeaves, soleVoter } from "./faults/membership.ts";
-import { snapshotOverLeftovers } from "./faults/snapshots.ts";
+import { snapshotOverStaleEntries } from "./faults/snapshots.ts";
 import {
   transferAfterLostAppend,
   transferAfterWrite,
@@ -70,7 +70,7 @@ import {
   shortRecovery,
   shortSample,
   shortTimedSample,
-  soleRecovery,
+  singleMemberRecovery,
   transferSample,
 } from "./samples.ts";
 import {
@@ -81,7 +81,7 @@ import {
   builtIn,
   catchUpIn,
   generatedStarts,
-  ofBase,
+  repeatForBase,
   proofIds,
   scenario,
   scenarioForProgress,
@@ -93,7 +93,7 @@ import {
   unless,
   upTo,
   when,
-  withInstantMessages,
+  withZeroMessageDelay,
   withSkipReason,
   type SearchLister,
 } from "./searches.ts";
@@ -201,7 +201,7 @@ const largeShortRejoin = when(hasLargeCluster, shortRejoin);
 const shortSearch = upTo(200_000, scenario);
 const shortWriteSearch = upTo(40_000, scenarioForProgress);
 /** Repeats the search for a write with zero delay, so that adding a delay cannot hide a violation. */
-const instantWriteSearch = withInstantMessages(upTo(200_000, scenarioForProgress));
+const instantWriteSearch = withZeroMessageDelay(upTo(200_000, scenarioForProgress));
 /**
  * For five members of a release, the proof needs 40,000 states, and less time than the random
  * searches that it replaces.
@@ -279,10 +279,10 @@ const quickSuite: readonly SuiteLine[] = [
   [largeRejoin,                                      [safety],                  attempt],
   [smallShortRejoin,                                 [commits],                 main],
   [shortSimulation,                                  [time],                    extra],
-  [ofBase(smallRejoin),                              [safety],                  baseline],
-  [ofBase(scenario),                                 [stable, rounds],          baseline],
-  [ofBase(smallShortRejoin),                         [commits],                 baseline],
-  [ofBase(shortSimulation),                          [time],                    baseline],
+  [repeatForBase(smallRejoin),                              [safety],                  baseline],
+  [repeatForBase(scenario),                                 [stable, rounds],          baseline],
+  [repeatForBase(smallShortRejoin),                         [commits],                 baseline],
+  [repeatForBase(shortSimulation),                          [time],                    baseline],
   [leaderLeaves,                                     [stable],                  attempt],
   [shortTimedSample,                                 [reads, own],              attempt],
   [unless(hasLargeCluster, shortRecovery),           [recovers, stable, own],   attempt],
@@ -290,13 +290,13 @@ const quickSuite: readonly SuiteLine[] = [
   [firstTarget(splitVotes),                          [stable, own],             attempt],
   [firstTarget(memberDown),                          [stable, commits],         required],
   [transferAroundWrite,                              [handsOver],               attempt],
-  [when(checksQuorum, deafLeader),                   [resigns],                 attempt],
+  [when(checksQuorum, leaderHearsMinority),                   [resigns],                 attempt],
   [catchUpIn("rejoin"),                              [recovers, safety, own],   attempt],
   [when(maySendSnapshot, catchUpBySnapshot),         [recovers, safety, own],   attempt],
   [transferAfterLostAppend,                          [handsOver],               attempt],
-  [when(maySendSnapshot, snapshotOverLeftovers),     [safety, catchesUp],       attempt],
+  [when(maySendSnapshot, snapshotOverStaleEntries),     [safety, catchesUp],       attempt],
   [soleVoter,                                        [safety, reads],           attempt],
-  [soleRecovery,                                     [recovers],                attempt],
+  [singleMemberRecovery,                                     [recovers],                attempt],
   [laggingVoter,                                     [stable],                  attempt],
   [laggingVoterRun,                                  [recovers, safety, own],   attempt],
   [memberDown,                                       [own],                     attempt],

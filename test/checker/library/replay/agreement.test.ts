@@ -55,10 +55,10 @@ const maxStates = 4000;
 
 /** Returns the verdict of `replay --on`. */
 async function replayOn(trace: Trace, variant: string) {
-  const question = createCheckRequest(resolveVariant(variant));
-  const task = { ...planForVariant(trace, question.variant)!, maxStates };
+  const request = createCheckRequest(resolveVariant(variant));
+  const task = { ...planForVariant(trace, request.variant)!, maxStates };
   const results = await runTask(task, { limits: new Limits() });
-  return decideOverallVerdict({ question, results, besideBase: [] });
+  return decideOverallVerdict({ request, results, advisoryResults: [] });
 }
 
 const allDown = {

@@ -17,7 +17,7 @@ import { buildTask } from "#test/support/results.ts";
 import { specify } from "#test/support/specify.ts";
 
 const createMeter = (variant: AnyVariant) =>
-  new CoverageMeter(planFor(variant, { scenario: "rejoin" }).question.variant, { kind: "sample" });
+  new CoverageMeter(planFor(variant, { scenario: "rejoin" }).request.variant, { kind: "sample" });
 
 /** A method, the bits of the statements that it runs, and what it finds. */
 type Run = [MethodKind, bigint, ...Finding[]];

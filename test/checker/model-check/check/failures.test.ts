@@ -5,7 +5,7 @@ import { expect, test } from "vitest";
 
 import { afterCrash, afterError, afterLimit } from "#checker/verdict/decide-verdict.ts";
 import { afterThrow, rethrowCrash } from "#checker/model-check/check/failures.ts";
-import { leaveOpen } from "#checker/model-check/check/task.ts";
+import { reportUnfinishedTask } from "#checker/model-check/check/task.ts";
 import { LimitReachedError } from "#checker/core/explore/limits.ts";
 import { UnsupportedModuleError } from "#checker/core/variant-steps/step-call.ts";
 import { NoStartError } from "#checker/model-check/modules/declarations/design.ts";
@@ -50,7 +50,7 @@ test("the first crash is thrown again, with its own stack", () => {
     afterError("bad"),
     afterCrash(buildError({ stack: "at f" })),
     afterCrash("later"),
-  ].flatMap((why) => leaveOpen(buildTask(), why));
+  ].flatMap((why) => reportUnfinishedTask(buildTask(), why));
   const [error] = attempt(() => rethrowCrash(results));
   expect(error).toMatchObject({ message: crash.reason, stack: "at f" });
 });
@@ -62,7 +62,7 @@ test.for([
 ] as const)("%s, and marks that as cut short", ([, why, kept, open]) => {
   const known = { A: buildResult("A", "holds"), B: buildResult("B", "violated") };
   const task = buildTask({ properties: ["A", "B", "C"] });
-  expect(leaveOpen(task, why, Object.values(known))).toEqual([
+  expect(reportUnfinishedTask(task, why, Object.values(known))).toEqual([
     ...kept.map((name) => ({ ...known[name], isCutShort: true })),
     ...open.map((name) => buildResult(name, "unknown", why)),
   ]);

@@ -1,10 +1,10 @@
-/** Tests how the options of a check become a question. */
+/** Tests how the options of a check become a check request. */
 
 import { expect, test, vi } from "vitest";
 
 import {
   describeOptions,
-  liftSettings,
+  convertSettingsToOptions,
   validateCheckOptions,
   type CheckRequestOptions,
 } from "#checker/model-check/check/check-options.ts";
@@ -41,14 +41,14 @@ test.for<[string[], CheckRequestOptions]>([
   [["max-campaigns=12"], { maxCampaigns: 12 }],
   [["dup=1", "mn-1.dup=2"], { dup: 1, set: ["mn-1.dup=2"] }],
 ])("the settings %j become the options %j", ([set, expected]) => {
-  expect(liftSettings({ set })).toStrictEqual(expected);
+  expect(convertSettingsToOptions({ set })).toStrictEqual(expected);
 });
 
 test.for<[string[], RegExp]>([
   [["dup=0", "dup=2"], /^--set dup=2: dup is set twice/],
   [["dup=many"], /dup.*many/],
 ])("the settings %j are an error", ([set, error]) => {
-  expect(() => liftSettings({ set })).toThrow(matchUsageError(error));
+  expect(() => convertSettingsToOptions({ set })).toThrow(matchUsageError(error));
 });
 
 test.for<[CheckRequestOptions, string]>([

@@ -165,7 +165,7 @@ async function showScreen(
 
 test("a rollout names the bug that it brings back", () => {
   const listNotes = (to: string, from: string) =>
-    listRolloutNotes({ question: plan(to, from).question } as Row).join();
+    listRolloutNotes({ request: plan(to, from).request } as Row).join();
   expect(listNotes("etcd-3.6.18", "etcd-3.5.37")).toContain("etcd#22652");
   expect(listNotes("etcd-3.6.18", "etcd-3.5.35")).not.toContain("etcd#22652");
 });
@@ -312,8 +312,8 @@ test.for([
   ["etcd-3.3", "etcd-3.4", /^etcd-3.4 retries a read .*, but this check lets it retry none/],
   ["etcd-3.6+no-tick-advance", "etcd-3.4", /advance their timers differently after a restart/],
 ] as const)("a note says which rule of %s is lent to %s", ([to, from, note]) => {
-  const { question } = plan(to, from, { quick: true });
-  expect(listRolloutNotes({ question, results: [], besideBase: [] }).join()).toMatch(note);
+  const { request } = plan(to, from, { quick: true });
+  expect(listRolloutNotes({ request, results: [], advisoryResults: [] }).join()).toMatch(note);
 });
 
 // Real searches
@@ -544,7 +544,7 @@ extendedTest("the quick check of PreVote's rollout passes, with one election at 
   const row = await runPlan(plan("etcd-3.4+prevote", "etcd-3.4", { quick: true }));
   expect(row.verdict).toBe("pass");
   expect(row.byProperty["ElectionRounds"]!.worstCase).toEqual({ bound: "exact", value: 1 });
-  expect(countStates([...row.results, ...row.besideBase])).toBeLessThan(1_700_000);
+  expect(countStates([...row.results, ...row.advisoryResults])).toBeLessThan(1_700_000);
 });
 
 extendedTest("a user's invariant can hold in a rollout", async () => {

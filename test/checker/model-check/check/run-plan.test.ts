@@ -9,7 +9,7 @@ import { policies } from "#checker/model-check/check/policy.ts";
 import { runCheck, runChecks } from "#checker/model-check/check/run-plan.ts";
 import type { Plan } from "#checker/model-check/check/plan.ts";
 import type { Result } from "#checker/model-check/check/result.ts";
-import { leaveOpen, type Executor, type Task } from "#checker/model-check/check/task.ts";
+import { reportUnfinishedTask, type Executor, type Task } from "#checker/model-check/check/task.ts";
 import { afterError } from "#checker/verdict/decide-verdict.ts";
 import { decideOverallVerdict } from "#checker/model-check/check/primary-failure.ts";
 import { buildRow } from "./support.ts";
@@ -36,13 +36,13 @@ async function answer(task: Task): Promise<Result[]> {
   const { search, properties } = task;
   const outcome = search.where as Outcome;
   if (outcome === "crash") throw new Error("broken");
-  if (outcome === "error") return leaveOpen(task, afterError("it threw"));
+  if (outcome === "error") return reportUnfinishedTask(task, afterError("it threw"));
   return properties.map((name, i) => buildResult(name, i === 0 ? outcome : "unknown", { search }));
 }
 
-const { question } = buildRow([]);
+const { request } = buildRow([]);
 const toPlan = (tasks: Task[], fields: Partial<Plan> = {}): Plan => ({
-  question,
+  request,
   tasks,
   omitted: [],
   assessesCoverage: true,
@@ -100,7 +100,7 @@ specify(
 test("a panic counts even in a task that only gives advice", async () => {
   const tasks = [define("unknown", "advice"), define("violated", "advice", "NoPanic")];
   const row = await runCheck(toPlan(tasks), answer);
-  expect([row.results, row.besideBase].map(format)).toEqual(["violated", "unknown"]);
+  expect([row.results, row.advisoryResults].map(format)).toEqual(["violated", "unknown"]);
 });
 
 test("a row keeps what was omitted, and the results of the base apart", async () => {
@@ -109,7 +109,10 @@ test("a row keeps what was omitted, and the results of the base apart", async ()
     toPlan([define("violated", "baseline"), define("holds")], { omitted }),
     answer,
   );
-  expect([row.results, row.besideBase].map(format)).toEqual(["not checked, holds", "violated"]);
+  expect([row.results, row.advisoryResults].map(format)).toEqual([
+    "not checked, holds",
+    "violated",
+  ]);
 });
 
 test("a crash is thrown, unless some row has a violation", async () => {
@@ -203,8 +206,8 @@ test.for([
   async ([outcome, left]) => {
     const unasked = define(outcome, "shortcut", stable, "anyState");
     const fallback = { ...define("none found"), unlessProved: "anyState" };
-    const { results, besideBase } = await runCheck(toPlan([unasked, fallback]), answer);
-    expect([results, besideBase].map(format)).toEqual([left, ""]);
+    const { results, advisoryResults } = await runCheck(toPlan([unasked, fallback]), answer);
+    expect([results, advisoryResults].map(format)).toEqual([left, ""]);
   },
 );
 
@@ -273,10 +276,10 @@ test("tasks begin in the order of the plan, even if fallbacks wait for their pro
 test("a task that only refutes is reported only for a violation or a doubt", async () => {
   const outcomes = ["holds", "vacuous", "none found", "unknown", "violated"] as const;
   const tasks = outcomes.map((each) => define(each, "refuter"));
-  const { results, besideBase } = await runCheck(toPlan(tasks), answer);
+  const { results, advisoryResults } = await runCheck(toPlan(tasks), answer);
   expect(format(results)).toBe("unknown, violated");
   // The screen still counts their states.
-  expect(format(besideBase)).toBe("holds, vacuous, none found");
+  expect(format(advisoryResults)).toBe("holds, vacuous, none found");
 });
 
 test("the first task of each row begins before the second of any", async () => {

@@ -12,7 +12,7 @@ import {
   tiedVotes,
 } from "#checker/model-check/check/suite/faults/elections.ts";
 import {
-  deafLeader,
+  leaderHearsMinority,
   followerDisrupts,
   followerReturns,
 } from "#checker/model-check/check/suite/faults/links.ts";
@@ -62,7 +62,7 @@ test.for<[string, ...Case]>([
   ],
   ["scenario: in the scenario bootstrap", searches.scenarioForProgress, { scenario: "bootstrap" }],
   ["simulation: in a simulation of rejoin", searches.simulation(1)],
-  ["base: in the scenario rejoin", searches.ofBase(searches.scenario)],
+  ["base: in the scenario rejoin", searches.repeatForBase(searches.scenario)],
   ["otherScenario: in the scenario reads", searches.scenarioWithinTiming("reads")],
   ["otherScenario: in the scenario partition", searches.builtIn("partition")],
   ["scenario: in the scenario rejoin-2-behind", searches.shortRejoin],
@@ -117,18 +117,18 @@ specify("the members at the start of an everyday fault", describeStart, {
   "leader, under 1": { "a write is yet to come": [transferAroundWrite] },
   "leader with a write, under 1, under 1": {
     "a transfer follows a write": [transferAfterWrite],
-    "a leader of three is deaf": [deafLeader, { members: 3 }],
+    "a leader of three is deaf": [leaderHearsMinority, { members: 3 }],
     "a module rules out a deaf leader of four": [
-      deafLeader,
+      leaderHearsMinority,
       {},
       toVariant(defineModule({ allowsStart: (nodes) => nodes.length === 3 })),
     ],
   },
   "leader with a write, under 1 with a write, under 1, down": {
-    "a leader of four is deaf": [deafLeader],
+    "a leader of four is deaf": [leaderHearsMinority],
   },
   "leader with a write, under 1 with a write, under 1 with a write, under 1, down, down": {
-    "a leader of six is deaf": [deafLeader, { members: 6 }],
+    "a leader of six is deaf": [leaderHearsMinority, { members: 6 }],
   },
 });
 

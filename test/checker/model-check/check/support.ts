@@ -58,6 +58,6 @@ export const defineModule = (fields: Partial<VariantModule> = {}): VariantModule
 
 /** Returns a row about a change to etcd 3.6, for which the user has named these properties. */
 export function buildRow(results: readonly Result[], ...named: string[]): Row {
-  const question = createCheckRequest(parseVariantDocument(defineChange()));
-  return { question: { ...question, named }, results, besideBase: [] };
+  const request = createCheckRequest(parseVariantDocument(defineChange()));
+  return { request: { ...request, named }, results, advisoryResults: [] };
 }

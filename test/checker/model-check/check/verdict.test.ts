@@ -123,8 +123,8 @@ specify(
 );
 
 test("a base neither excuses a violation nor adds one", () => {
-  expect(decideOverallVerdict({ ...buildRow([unsafe]), besideBase: [unsafe] })).toBe("fail");
-  expect(decideOverallVerdict({ ...buildRow([safe]), besideBase: [unsafe] })).toBe("pass");
+  expect(decideOverallVerdict({ ...buildRow([unsafe]), advisoryResults: [unsafe] })).toBe("fail");
+  expect(decideOverallVerdict({ ...buildRow([safe]), advisoryResults: [unsafe] })).toBe("pass");
 });
 
 test("an error takes the place of the answer, unless some row has a violation", () => {

@@ -198,9 +198,9 @@ describe("an unsupported feature", () => {
       properties.includes("LinearizableReads"),
     );
     expect(new Set(withReads.map(({ search }) => search.kind))).toEqual(new Set(["alone"]));
-    expect(formatHeadline({ question: plan.question, results: [safe], besideBase: [] })).toContain(
-      "mine declares no reads, so those were not tried during the upgrade.",
-    );
+    expect(
+      formatHeadline({ request: plan.request, results: [safe], advisoryResults: [] }),
+    ).toContain("mine declares no reads, so those were not tried during the upgrade.");
   });
 
   const panicsAtFeature = `${lacksAll}, step(node, input, rules, base) {

@@ -64,7 +64,7 @@ export async function checkPart(
   const { culprit } = outcome;
   if (culprit?.cause === "error") throw new Error(culprit.reason);
   if (culprit !== undefined && isViolation(culprit)) {
-    const custom = plan.question.customProperties.find((each) => "checkState" in each);
+    const custom = plan.request.customProperties.find((each) => "checkState" in each);
     expect(verifyTrace(culprit.trace, custom)).toMatchObject({ ok: true, isViolation: true });
   }
 

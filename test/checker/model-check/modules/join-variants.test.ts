@@ -123,15 +123,15 @@ test.for<[Partial<VariantModule>, string[], string]>([
     invariants: names.map((name) => ({ name, description: "It holds.", checkState: () => null })),
   });
   const to = defineModule({ ...fields, ...promise("Both", "Added") });
-  const { question, tasks } = planFor(join(defineModule(promise("Both", "Gone")), to));
+  const { request, tasks } = planFor(join(defineModule(promise("Both", "Gone")), to));
   const asked = tasks.flatMap(({ search, properties }) =>
     search.kind === "alone" ? [] : properties,
   );
   expect(["Both", "Gone", "Added"].filter((name) => asked.includes(name))).toEqual(kept);
-  expect(listRolloutNotes({ question, results: [], besideBase: [] }).join()).toContain(dropped);
+  expect(listRolloutNotes({ request, results: [], advisoryResults: [] }).join()).toContain(dropped);
 
-  expect(() => planFor(question.variant, { properties: ["Added"] })).toThrow("Leave out --from");
-  const skipping = planFor(question.variant, { skip: ["Added"] }).tasks;
+  expect(() => planFor(request.variant, { properties: ["Added"] })).toThrow("Leave out --from");
+  const skipping = planFor(request.variant, { skip: ["Added"] }).tasks;
   expect(skipping.flatMap(({ properties }) => properties)).not.toContain("Added");
 });
 

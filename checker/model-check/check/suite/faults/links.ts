@@ -79,7 +79,7 @@ function listPartitions(target: string, members: MemberNames): Scenario[] {
  * fails to step down shows within a few hundred states. After it steps down, elections may go on
  * forever, so the search has a limit.
  */
-export const deafLeader = upTo(20_000, (request) =>
+export const leaderHearsMinority = upTo(20_000, (request) =>
   searchFirstAllowed(request, [4, 3], (members) => ({
     id: "deaf-leader",
     where: "if the leader hears only a minority",

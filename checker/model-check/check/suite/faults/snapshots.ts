@@ -26,7 +26,7 @@ import {
  *     leader      1  2  2  4     its snapshot ends at index 2 or 3
  *     follower    1  1  1        or 1 3 3, with a higher term than the snapshot's
  */
-export const snapshotOverLeftovers: SearchLister = (request) =>
+export const snapshotOverStaleEntries: SearchLister = (request) =>
   cartesianProduct([3, 1], [3, 2]).flatMap(([staleTerm, compacted]) =>
     searchFirstAllowed(request, [usualSize], (members) => {
       if (members.length < usualSize) return null;

@@ -17,18 +17,20 @@ async function check(
   id: Mitigation["id"],
   { members = 3, outageMs = null as number | null, results = [] as Result[] },
 ) {
-  vi.spyOn(planning, "planCheck").mockImplementation((question) => ({
-    question,
+  vi.spyOn(planning, "planCheck").mockImplementation((request) => ({
+    request,
     tasks: [],
     omitted: [],
     assessesCoverage: false,
   }));
   const run = vi
     .spyOn(running, "runCheck")
-    .mockImplementation(({ question }) => Promise.resolve({ question, results, besideBase: [] }));
+    .mockImplementation(({ request }) =>
+      Promise.resolve({ request, results, advisoryResults: [] }),
+    );
   const mitigation = { id, label: "a row", variant, scenario: { ...partition, members } };
   const [checked] = await checkMitigations([mitigation], outageMs, () => Promise.resolve([]));
-  return { checked, question: run.mock.lastCall![0].question };
+  return { checked, request: run.mock.lastCall![0].request };
 }
 
 test.for<[Mitigation["id"], object, string, isDrawn: boolean, effort: number | undefined]>([
@@ -40,10 +42,10 @@ test.for<[Mitigation["id"], object, string, isDrawn: boolean, effort: number | u
   ["prevote", { members: 4 }, "ElectionRounds safety RecoveryTime", true, 0.25],
   ["prevention", {}, "ElectionRounds", false, undefined],
 ])("the row %s with %j asks for %s", async ([id, given, properties, isCompared, effort]) => {
-  const { question } = await check(id, given);
-  expect(question.named.join(" ")).toBe(`EventuallyStableLeader ${properties}`);
-  expect(question.options.effort).toBe(effort);
-  expect(question).toMatchObject({
+  const { request } = await check(id, given);
+  expect(request.named.join(" ")).toBe(`EventuallyStableLeader ${properties}`);
+  expect(request.options.effort).toBe(effort);
+  expect(request).toMatchObject({
     label: "a row",
     isCompared,
     options: { maxSeconds: Infinity, scenario: { extends: "partition" } },
@@ -51,8 +53,8 @@ test.for<[Mitigation["id"], object, string, isDrawn: boolean, effort: number | u
 });
 
 test("the chance of an outage as long as the real one is asked for", async () => {
-  const { question } = await check("none", { outageMs: 1500 });
-  expect(question.named).toContain("RecoveryTime:1500ms");
+  const { request } = await check("none", { outageMs: 1500 });
+  expect(request.named).toContain("RecoveryTime:1500ms");
 });
 
 test("each result goes to its own column", async () => {

@@ -13,7 +13,7 @@ import {
 } from "#checker/model-check/check/executors/queue-results.ts";
 import type { Result } from "#checker/model-check/check/result.ts";
 import { runTask } from "#checker/model-check/check/run-task.ts";
-import { leaveOpen } from "#checker/model-check/check/task.ts";
+import { reportUnfinishedTask } from "#checker/model-check/check/task.ts";
 import * as confirm from "#checker/core/confirm.ts";
 import * as askedSettings from "#checker/core/exhaustive/traces/asked-settings.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
@@ -100,7 +100,7 @@ test.for<[string, (real: Result) => unknown]>([
 });
 
 test("a result can neither control the terminal nor pass for that of another search", () => {
-  const [open] = leaveOpen(task, afterError("\u001b[8m"));
+  const [open] = reportUnfinishedTask(task, afterError("\u001b[8m"));
   expect(readAllResults([{ ...open, search: { kind: "base" } }], task)).toMatchObject([
     { reason: "\\u001b[8m", search: task.search },
   ]);
@@ -116,7 +116,7 @@ test("nothing is reused of a task that was cut short, even if it has a verdict",
     afterError(""),
   ])
     for (const known of [[], [livelock]])
-      expect(leaveOpen(task, why, known).some(isReusable)).toBe(false);
+      expect(reportUnfinishedTask(task, why, known).some(isReusable)).toBe(false);
 
   const late = await runTask(task, { limits: new Limits({ deadlineMs: 0 }) });
   expect(late.map(isReusable)).toEqual([false]);

@@ -21,7 +21,7 @@ import { serveQueue } from "#checker/model-check/check/executors/queue-worker.ts
 import { TaskQueue } from "#checker/model-check/check/executors/queue.ts";
 import * as threads from "#checker/model-check/check/executors/threads.ts";
 import type { Result } from "#checker/model-check/check/result.ts";
-import { leaveOpen } from "#checker/model-check/check/task.ts";
+import { reportUnfinishedTask } from "#checker/model-check/check/task.ts";
 import { buildFixtureSetup } from "#test/support/builders.ts";
 import { buildResult, buildTask } from "#test/support/results.ts";
 import { elapse, useFakeMachine } from "./support.ts";
@@ -243,7 +243,7 @@ describe("a command", () => {
     expect(redis.disconnect).not.toHaveBeenCalled();
     await elapse(closeTimeoutMs);
     expect(redis.disconnect).toHaveBeenCalledOnce();
-    expect(answer).toEqual(leaveOpen(task, afterLimit("interrupted")));
+    expect(answer).toEqual(reportUnfinishedTask(task, afterLimit("interrupted")));
   });
 
   test.for<[string[], string[]]>([
@@ -352,8 +352,10 @@ describe("a worker", () => {
   test("fails a job that has crashed, unless that has a counterexample", async () => {
     const { pool, run } = await serve();
     const crash = afterCrash(new Error("a bug"));
-    const refuted = leaveOpen(task, crash, [buildResult("NoPanic", "violated")]);
-    pool.execute.mockResolvedValueOnce(leaveOpen(task, crash)).mockResolvedValueOnce(refuted);
+    const refuted = reportUnfinishedTask(task, crash, [buildResult("NoPanic", "violated")]);
+    pool.execute
+      .mockResolvedValueOnce(reportUnfinishedTask(task, crash))
+      .mockResolvedValueOnce(refuted);
     await expect(run()).rejects.toThrow("a bug");
     expect(await run()).toBe(refuted);
   });

@@ -6,7 +6,7 @@ import { join } from "node:path";
 import { expect, test } from "vitest";
 
 import { stateHeadline } from "#checker/model-check/check/report/headline.ts";
-import { describeFigures } from "#checker/model-check/check/report/comparison.ts";
+import { describeMeasurements } from "#checker/model-check/check/report/comparison.ts";
 import { saveDirectory } from "#checker/model-check/check/report/files.ts";
 import { listDetails } from "#checker/model-check/check/report/remarks.ts";
 import { listSearchLines } from "#checker/model-check/check/report/search-lines.ts";
@@ -55,7 +55,7 @@ test.for([
   ["23 snapshots are sent instead of 0", differ("snapshots", 23, 0)],
   ["100 % of transfers fail instead of 0 %", differ("failedTransfers", 1, 0)],
 ] as const)("%s", ([text, difference]) => {
-  expect(describeFigures(difference)).toBe(text);
+  expect(describeMeasurements(difference)).toBe(text);
 });
 
 test.for([
@@ -80,7 +80,7 @@ test.for([
   [/^if case of write, [^;]*members\)$/, compared([gain, loss], 7)],
   [/^if case of read, .*\(simulated, 3 members\)$/, compared([gain])],
 ] as const)("the line of a comparison that was not asked for matches %s", ([expected, result]) => {
-  const [line] = listSearchLines({ ...buildRow(mine, []), besideBase: [result] });
+  const [line] = listSearchLines({ ...buildRow(mine, []), advisoryResults: [result] });
   expect(line!.text).toMatch(expected);
   expect(line!.text).not.toContain("Better");
 });
@@ -108,8 +108,8 @@ test("the details list every difference", () => {
 test("the page has a row for each case, the losses first, and links the run with the largest", async (context) => {
   const directory = createTempDirectory(context);
   const differences = [gain, loss, smallLoss, { ...smallLoss, description: loss.description }];
-  const besideBase = [{ ...compared(differences), trace: readExample("incident") }];
-  const rows = [{ ...buildRow(mine, passing), besideBase }];
+  const advisoryResults = [{ ...compared(differences), trace: readExample("incident") }];
+  const rows = [{ ...buildRow(mine, passing), advisoryResults }];
   const saved = await saveDirectory(rows, new OutputFolder(directory), (_, options) =>
     Promise.resolve(`opens at ${options?.openingStep}`),
   );

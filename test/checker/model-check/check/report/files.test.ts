@@ -59,7 +59,7 @@ test("the trace is the first counterexample, or else a worst case, but never the
   expect(selectTrace(rows)).toBe(livelock.trace);
   expect(selectTrace(rows.slice(0, 1))).toBe(oneRound.trace);
   expect(
-    selectTrace([{ ...buildRow(mine, [safe]), besideBase: [moveTo("base", livelock)] }]),
+    selectTrace([{ ...buildRow(mine, [safe]), advisoryResults: [moveTo("base", livelock)] }]),
   ).toBeUndefined();
 });
 

@@ -40,7 +40,10 @@ const saved = {
 } as unknown as SavedFiles;
 
 test("a report has one verdict, a summary of each row, and every result", () => {
-  const passing = { ...buildRow([safe]), besideBase: [{ ...unsafe, search: nameSearch("base") }] };
+  const passing = {
+    ...buildRow([safe]),
+    advisoryResults: [{ ...unsafe, search: nameSearch("base") }],
+  };
   const report = buildReport([passing, buildRow([safe, unsafe])], saved);
   expect(parseDocument(checkReportSchema, JSON.stringify(report))).toMatchObject({ ok: true });
   expect(report).toMatchObject({ verdict: "fail", traceDirectory: "out" });
@@ -214,7 +217,7 @@ test("a scenario has budgets even if its text mentions none", () => {
 test("a scope has the name of its scenario without the settings of --set", () => {
   const search = nameSearch("scenario", "rejoin with mn-1.term=153");
   const row = buildRow([{ ...safe, search }]);
-  const question = { ...row.question, options: { set: ["mn-1.term=153"] } };
-  const { properties } = summarizeRow({ ...row, question });
+  const request = { ...row.request, options: { set: ["mn-1.term=153"] } };
+  const { properties } = summarizeRow({ ...row, request });
   expect(properties[safe.property]!.scopes).toMatchObject([{ scenario: "rejoin" }]);
 });

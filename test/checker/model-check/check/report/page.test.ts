@@ -98,7 +98,7 @@ test("a picture has its row's label, and each loop links to its own page", async
     [{ ...loop }, "b.html"],
   ]);
   const row = buildRow(mine, [withPicture(livelock, ...pages.keys())]);
-  const html = await render([{ ...row, question: { ...row.question, label: "larger" } }], pages);
+  const html = await render([{ ...row, request: { ...row.request, label: "larger" } }], pages);
   expect(listTexts(html, "h3").join()).toContain("larger");
   expect(html.match(/(?<=<a href=")[^"]*/g)).toEqual(["a.html", "b.html"]);
   expect(html).not.toMatch(/\bmine\b/);

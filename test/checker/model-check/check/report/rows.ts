@@ -32,11 +32,11 @@ export function buildRow(
   options: CheckRequestOptions = {},
 ): Row {
   const resolved = typeof variant === "string" ? resolveVariant(variant) : variant;
-  return { question: createCheckRequest(resolved, options), results, besideBase: [] };
+  return { request: createCheckRequest(resolved, options), results, advisoryResults: [] };
 }
 
 export const compare = (...rows: readonly Row[]): Row[] =>
-  rows.map((row) => ({ ...row, question: { ...row.question, isCompared: true } }));
+  rows.map((row) => ({ ...row, request: { ...row.request, isCompared: true } }));
 
 const rejoin = { kind: "scenario", id: "rejoin", where: "in the scenario rejoin" } as const;
 const bounds: Bounds = {

@@ -186,9 +186,9 @@ slowTest("a proof that outgrows its share of the suite says so in a few words", 
 
 test("each line has the results of its kind and their weakest verdict, even beside the base", () => {
   const faults = everyday(stable, sampled);
-  const besideBase = [moveTo("baseComparison", undecided("BaseComparison"))];
-  expect(listSearchLines({ ...buildRow(mine, [safe, ...faults]), besideBase })).toMatchObject([
+  const advisoryResults = [moveTo("baseComparison", undecided("BaseComparison"))];
+  expect(listSearchLines({ ...buildRow(mine, [safe, ...faults]), advisoryResults })).toMatchObject([
     { verdict: "none found", results: faults },
-    { verdict: "unknown", results: besideBase },
+    { verdict: "unknown", results: advisoryResults },
   ]);
 });

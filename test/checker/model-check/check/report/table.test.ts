@@ -123,8 +123,8 @@ test("the usual columns come first, in a fixed order", () => {
 
 test("the base shares the column of a named invariant, and the cases have none", () => {
   const row = buildRow(mine, [safe], { properties: ["ElectionSafety"] });
-  const besideBase = [moveTo("base", safe), moveTo("baseComparison", simulated(1))];
-  expect(tabulate([{ ...row, besideBase }]).titles).toEqual(["ElectionSafety"]);
+  const advisoryResults = [moveTo("base", safe), moveTo("baseComparison", simulated(1))];
+  expect(tabulate([{ ...row, advisoryResults }]).titles).toEqual(["ElectionSafety"]);
 });
 
 test("a cell and its footnote have each assumption once", () => {
@@ -351,13 +351,13 @@ test("the details have a section for each search and its bounds, unless the chec
     notRun("NoPanic", afterEnd),
   ];
   const comparison = { cases: 9, untriedCases: 0, undecidedCases: 0, differences: [] };
-  const besideBase = [
+  const advisoryResults = [
     moveTo("base", { ...safe, bounds }),
     moveTo("baseComparison", { ...safe, bounds, comparison }),
   ];
   const common = ["Bounds: 3 members", "ElectionSafety: holds; exhaustive search (1,000 states)"];
 
-  expect(listDetails({ ...buildRow(mine, results), besideBase })).toEqual([
+  expect(listDetails({ ...buildRow(mine, results), advisoryResults })).toEqual([
     {
       title: "mine in the scenario rejoin",
       items: [

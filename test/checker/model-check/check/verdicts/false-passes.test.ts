@@ -178,8 +178,8 @@ test("--scenario accepts each scenario that the table of the suite names", () =>
     expect.arrayContaining(["rejoin-rearranged", "rejoin-2-behind-rearranged"]),
   );
   for (const { search, setup } of tasks) {
-    const { question } = planFor(variant, { scenario: search.id });
-    expect(buildAskedSetup(question).scenario).toEqual(setup.scenario);
+    const { request } = planFor(variant, { scenario: search.id });
+    expect(buildAskedSetup(request).scenario).toEqual(setup.scenario);
   }
 });
 

@@ -289,16 +289,16 @@ test.for([
   `export const property = new (class { name = "Mine"; description = "";
      explain() { return null; } checkState() { return this.explain(); } })();`,
 ])("a property may have helpers: %s", (code) => {
-  expect(planFor("etcd-3.6", { properties: [writeFile(code)] }).question.named).toEqual(["Mine"]);
+  expect(planFor("etcd-3.6", { properties: [writeFile(code)] }).request.named).toEqual(["Mine"]);
 });
 
 test("a property beside a variant is checked on request, and otherwise named in a note", () => {
   const file = writeFile(`export const variant = { extends: "etcd-3.6", ${step} }; ${fine}`);
   const listFor = (options: object) =>
     listNotes({
-      question: planFor(file, { scenario: small, ...options }).question,
+      request: planFor(file, { scenario: small, ...options }).request,
       results: [],
-      besideBase: [],
+      advisoryResults: [],
     });
   expect(listFor({})).toEqual([expect.stringContaining('"property" was not checked')]);
   expect(listFor({ properties: [file] })).toEqual([]);

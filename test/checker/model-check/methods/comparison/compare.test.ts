@@ -369,9 +369,9 @@ test.for<[string, Partial<VariantModule>]>([
     },
   ],
 ])("a comparison that cannot be made says %s, and affects no answer", async ([reason, fields]) => {
-  const { results, besideBase } = await compare(define(fields), { members: 3 }, 0.002);
+  const { results, advisoryResults } = await compare(define(fields), { members: 3 }, 0.002);
   expect(results).toMatchObject([{ property: "CodeCoverage" }]);
-  expect(besideBase[0]!.reason).toContain(reason);
+  expect(advisoryResults[0]!.reason).toContain(reason);
 });
 
 slowTest("a module whose messages multiply cannot hold up the comparison", async () => {
@@ -383,8 +383,8 @@ slowTest("a module whose messages multiply cannot hold up the comparison", async
         : result;
     },
   });
-  const { besideBase } = await compare(chatty, { members: 3, latency: 0 }, 0.001);
-  expect(besideBase).toHaveLength(1);
+  const { advisoryResults } = await compare(chatty, { members: 3, latency: 0 }, 0.001);
+  expect(advisoryResults).toHaveLength(1);
 });
 
 test("a limit leaves no figures, which would depend on the speed of the machine", async () => {
@@ -435,7 +435,7 @@ slowTest(
           ? { node, sent: [] }
           : base(node, input, rules),
     });
-    const { besideBase } = await compare(smallOnly, {}, 0.1);
-    expect(besideBase).toMatchObject([{ verdict: "unknown" }]);
+    const { advisoryResults } = await compare(smallOnly, {}, 0.1);
+    expect(advisoryResults).toMatchObject([{ verdict: "unknown" }]);
   },
 );
