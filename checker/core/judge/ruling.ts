@@ -57,7 +57,7 @@ export interface Confirmation extends Pick<Trace, "claim" | "reason"> {
 
 /**
  * Whether timeouts collide in a cycle that depends on chance. With a module's custom messages, we may
- * not be sure.
+ * not be sure. A timeout collides if it expires during another member's election (see collisions.ts).
  */
 export type RandomCollisions = "certain" | "possible";
 
@@ -67,13 +67,18 @@ export type RandomCollisions = "certain" | "possible";
  * (see ../obligations.ts), so the judge has to trust that search.
  */
 export type Obligation =
-  /** No execution reaches the goal of a trap. */
+  /**
+   * No execution reaches the goal of a trap. A trap is a state from which the cluster cannot recover.
+   */
   | "goalIsUnreachable"
   /** No execution reaches a stable leader. */
   | "leaderIsUnreachable"
   /** The leader of the cycle is not stable: it can always be forced to step down. */
   | "leaderIsUnstable"
-  /** The cluster had settled when the client submitted its write. */
+  /**
+   * The cluster had settled when the client submitted its write. That means that it could repeat its
+   * states under one leader (see properties/client-write.ts).
+   */
   | "clusterHadSettled"
   /** The cluster had settled, and only a fault could have removed its leader. */
   | "leaderWasStable";

@@ -151,7 +151,7 @@ export function withAllTimerValues(
     const inputs: InputWithoutTimeoutDraws[] =
       input.kind === "tick" ? [false, true].map((fires) => ({ ...input, fires })) : [input];
 
-    // Most timer values give the same outcomes. Keep one call for each list of outcomes, and audit those.
+    // Most timer values give the same outcomes. Keep one call for each list of outcomes, and check those.
     const calls = uniqBy(cartesianProduct(nodes, inputs), (call) => {
       const screened = screening.outcomes(...call);
       return screened.map(outcomeKey).join();

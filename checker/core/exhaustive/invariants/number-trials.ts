@@ -43,8 +43,8 @@ interface TrialOptions {
 /** One choice of the numbers that renumbering has lost. */
 interface Trial {
   /**
-   * The length of each large gap, and the distance between two dead terms (those below every
-   * member's).
+   * The length of each large gap, and the distance between two dead terms (those below every member's).
+   * model/reductions/renumbering.ts defines both.
    */
   readonly gap: number;
   /** The lowest term of a member, unless the dead terms need more room. */

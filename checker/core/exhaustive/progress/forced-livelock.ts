@@ -85,7 +85,9 @@ function searchForcedViolation(
   const { setup, path } = execution;
   const outcome = searchFrom(setup, [path.state], faultOrRepairLabels, decide, { abstraction });
 
-  // A step into a large gap may be spurious. Any other bound only hides steps.
+  // A step into a large gap may be spurious. Any other bound only hides steps. A large gap is a
+  // distance between two terms or indexes whose exact length the search has dropped (see
+  // model/reductions/gaps.ts).
   if (boundsHit.has("largeGap")) return "undecided";
   return outcome === "refuted" && boundsHit.size > 0 ? "undecided" : outcome;
 }

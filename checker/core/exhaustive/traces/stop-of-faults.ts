@@ -28,7 +28,7 @@ export function withStopOfFaults(
   timeouts: readonly number[],
 ): RecordableClusterModel {
   const setup = withoutFaults(faulty, goal.budgets ?? {});
-  // These steps are concrete, so turn off term normalization. Its audit would reject a module that
+  // These steps are concrete, so turn off term normalization. Its checks would reject a module that
   // depends on the size of an index.
   const searchConfig = overrideSearchConfig(setup.searchConfig, { termNormalization: false });
   const synchronous = createUnreducedStateMachine(

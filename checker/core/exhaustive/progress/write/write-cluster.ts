@@ -93,7 +93,10 @@ function followsEnd(write: WriteHistory, effect: SharedEffect, extent: WriteExte
 const submitsToOutsider = ({ connected }: WriteHistory, effect: SharedEffect): boolean =>
   effect.spends === "proposals" && connected.every((id) => id !== effect.processIndex + 1);
 
-/** Converts a settled state to initial states in which the write is yet to come, one for each leader. */
+/**
+ * Converts a settled state to initial states in which the write is yet to come, one for each leader.
+ * write-origins.ts defines "settled" and "early" states.
+ */
 export const prepareSettledWrites = (setup: ModelSetup, state: ClusterState): ClusterState[] =>
   prepareWrites(state, mustEndJoint(setup, state), setup.variant.rules);
 
