@@ -12,16 +12,30 @@
 import type { HistoryEvent } from "#checker/analysis/logs/history/causal-order.ts";
 import type { LogLine, MemberHistory } from "#checker/analysis/logs/history/history.ts";
 import type { Cause } from "./cause.ts";
+import { isSilenceOf } from "./evidence.ts";
 import { sliceByTime } from "./facts.ts";
 import type { Logs } from "./logs.ts";
-import { findBeginning, type Outage } from "./outage.ts";
+import { findBeginning, findEarliestFaultMs, type Outage } from "./outage.ts";
 
 export interface Removal {
   /** The name of the member that was removed. */
   readonly member: string;
   /** The first line that reports the removal. */
   readonly source: HistoryEvent;
-  readonly remainingVoters: number;
+  /** It is null if the member was the leader, whose removal causes an election at any cluster size. */
+  readonly remainingVoters: number | null;
+}
+
+/** Returns the removal of the leader, if that is why the others stopped hearing from it. */
+export function findRemovalOfLeader(cause: Cause, outage: Outage, logs: Logs): Removal | null {
+  const { formerLeader, trigger } = outage;
+  if (formerLeader === null || !isSilenceOf(formerLeader, cause)) return null;
+  const leadIn = sliceByTime(logs.order.all, findEarliestFaultMs(outage), trigger.timeMs);
+  const source = leadIn.find(({ line, member }) => {
+    const id = readRemovedMember(line, member);
+    return id !== null && logs.nameOf(id) === formerLeader;
+  });
+  return source === undefined ? null : { member: formerLeader, source, remainingVoters: null };
 }
 
 /** Returns the last membership change before an outage, if it was a removal that cost the cluster its tolerance. */

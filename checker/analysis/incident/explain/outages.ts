@@ -12,7 +12,7 @@ import { isFirstCampaign, type Fact } from "./facts.ts";
 import { listFullDiskExits } from "./full-disk.ts";
 import type { Logs } from "./logs.ts";
 import { findMemberOutages } from "./member-outages.ts";
-import { findContributingRemoval, type Removal } from "./membership-changes.ts";
+import { findContributingRemoval, findRemovalOfLeader, type Removal } from "./membership-changes.ts";
 import { maxQuietTimeouts, measureLoggedMs, type Outage } from "./outage.ts";
 
 export interface ExplainedOutage extends Outage {
@@ -20,7 +20,7 @@ export interface ExplainedOutage extends Outage {
   readonly evidence: Evidence;
   /** The exits in the cause whose reason was a full disk. */
   readonly fullDiskExits: readonly Fact[];
-  /** The removal of a member, if the cluster would have tolerated the fault without it. */
+  /** The removal of the leader, or of a member with which the cluster would have tolerated the fault. */
   readonly removal: Removal | null;
   /** Whether a new member had yet to find its first leader. */
   readonly precedesFirstLeader: boolean;
@@ -43,7 +43,7 @@ export function explainOutage(outage: Outage, logs: Logs): ExplainedOutage {
     cause,
     evidence: findEvidence(cause, outage, logs),
     fullDiskExits: listFullDiskExits(cause),
-    removal: findContributingRemoval(cause, outage, logs),
+    removal: findRemovalOfLeader(cause, outage, logs) ?? findContributingRemoval(cause, outage, logs),
     precedesFirstLeader: precedesFirstLeader(outage, logs),
   };
 }

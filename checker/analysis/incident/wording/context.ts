@@ -82,9 +82,12 @@ export function isCauseUnknown(outage: ExplainedOutage, logs: Logs): boolean {
   // A stall of an unidentified member may be the cause. It is quoted among the warnings.
   const isQuoted = logs.history.unattributed.some(({ event }) => event.kind === "stalled");
   const needsEvidence = isSilenceOf(formerLeader, cause) || cause.kind === "leaderHeardNoQuorum";
-  const isShown = evidence.length > 0 || describeAdditions(outage, logs).length > 0;
+  const isShown = evidence.length > 0 || wasLeaderRemoved(outage) || describeAdditions(outage, logs).length > 0;
   return needsEvidence && !isShown && !isQuoted;
 }
+
+export const wasLeaderRemoved = ({ removal, formerLeader }: ExplainedOutage): boolean =>
+  removal?.member === formerLeader;
 
 function describeUnknownCause(outage: ExplainedOutage, logs: Logs): Statement[] {
   if (!isCauseUnknown(outage, logs)) return [];
@@ -124,6 +127,7 @@ function describeUnknownCause(outage: ExplainedOutage, logs: Logs): Statement[] 
 function askForLogs(outage: ExplainedOutage, { order }: Logs): Statement[] {
   const { cause, evidence, first, formerLeader } = outage;
   if (cause.kind !== "timeout" && cause.kind !== "higherTerm") return [];
+  if (wasLeaderRemoved(outage)) return [];
   const wanted = compact([formerLeader, cause.kind === "higherTerm" && cause.receipt.from]);
   const present = sliceByTime(order.all, 0, first.timeMs).map(({ member }) => member.name);
   const missing = difference(uniq(wanted), present);

@@ -21,6 +21,7 @@ import { findSlowRoundTrips } from "#checker/analysis/incident/explain/round-tri
 import { resolveSettings, type Settings } from "#checker/analysis/incident/explain/settings.ts";
 import { listReleases } from "#checker/analysis/logs/history/settings.ts";
 import { describeChanges, type Advice, type AdvisedChange, type MissingLeader } from "./advice.ts";
+import { wasLeaderRemoved } from "./context.ts";
 import { formatMembers } from "./statement.ts";
 
 const noAdvice: Advice = { fixes: [], steps: [] };
@@ -33,7 +34,12 @@ export function composeAdvice(analysis: Analysis): Advice {
     adviseOnDisks(analysis),
     adviseOnNetwork(analysis),
   ];
-  return { fixes: compact([...onHardware, ...fixes]), steps };
+  return { fixes: compact([...onHardware, adviseOnRemoval(analysis), ...fixes]), steps };
+}
+
+function adviseOnRemoval({ outage }: Analysis): string | null {
+  if (outage === null || !wasLeaderRemoved(outage)) return null;
+  return 'Next time, transfer the leadership before you remove the leader ("etcdctl move-leader", from etcd 3.3 on).';
 }
 
 function adviseOnFullDisks({ outages }: Analysis): string | null {

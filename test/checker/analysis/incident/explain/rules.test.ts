@@ -345,6 +345,24 @@ describe("causes", () => {
   });
 });
 
+describe("the removal of the leader", () => {
+  const removeLeaderAt = (seconds: number): Step => [seconds, "b", ["removed member $a from cluster 5f"]];
+
+  test("is the cause of the election that follows", async () => {
+    const report = await explain(removeLeaderAt(9), ...elect(10, "b", 3, "c"));
+    expect(report.outages[0]!.cause.text).toContain("a had been removed from the cluster at 10:00:09");
+    expect(report.unexplained).toEqual([]);
+    expect(report.fixes).toEqual([expect.stringContaining("etcdctl move-leader")]);
+    expect(JSON.stringify(report)).not.toMatch(/do not show why|add the rest/);
+  });
+
+  test("is not the cause of an earlier election", async () => {
+    const report = await explain(...elect(10, "b", 3, "c"), removeLeaderAt(12));
+    expect(report.outages[0]!.cause.text).not.toContain("removed");
+    expect(report.fixes).toEqual([]);
+  });
+});
+
 describe("more than an election problem", () => {
   test.for([
     `rejected connection from "10.0.0.9:4" (error "tls: client didn't provide a certificate")`,
