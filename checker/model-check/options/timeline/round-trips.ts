@@ -76,7 +76,8 @@ function parseEntry(key: string, time: string, topology: Topology, where: string
   if (oneWay)
     throw new UsageError(`${where}: a round trip covers both directions; write "--" for "->".`);
 
-  const from = topology.parseGroup(ends[0], where);
+  const hint = ends[1] === undefined ? ' Write a link with two hyphens, as in "a--b".' : "";
+  const from = topology.parseGroup(ends[0], where, hint);
   const to = ends[1] === undefined ? undefined : topology.parseGroup(ends[1], where);
   return {
     key,

@@ -44,11 +44,11 @@ export class Topology {
   }
 
   /** Resolves a member, a zone or "*". */
-  parseGroup(name: string, where: string): readonly NodeId[] {
+  parseGroup(name: string, where: string, hint = ""): readonly NodeId[] {
     const group = this.#groups.get(name);
     if (group !== undefined) return group;
     const known = [...this.#groups.keys()].join(", ");
-    throw new UsageError(`${where}: unknown member or zone "${name}"; expected one of ${known}.`);
+    throw new UsageError(`${where}: unknown member or zone "${name}"; expected one of ${known}.${hint}`);
   }
 
   /** Like {@link parseGroup}, but also accepts a role. */

@@ -78,6 +78,7 @@ test.for<[string, object, CheckRequestOptions?]>([
   ["give different times", { zones, roundTrips: { a: "30ms", c: "70ms", b: "30ms" } }],
   ['"c--c" has no effect', { zones, roundTrips: { "*": "1ms", "c--c": "2ms" } }],
   ["covers both directions", { zones, roundTrips: { "a->b": "30ms" } }],
+  ["with two hyphens", { zones, roundTrips: { "a-b": "30ms" } }],
   ['"a1" is listed twice', { zones: { a: ["a1"], b: ["a1", "b1"] } }],
   ["both a zone and a member", { zones: { a: ["a", "a2"] } }],
   ["special meaning", { zones: { a: ["leader", "a2"] } }],
