@@ -12,7 +12,11 @@ import { isFirstCampaign, type Fact } from "./facts.ts";
 import { listFullDiskExits } from "./full-disk.ts";
 import type { Logs } from "./logs.ts";
 import { findMemberOutages } from "./member-outages.ts";
-import { findContributingRemoval, findRemovalOfLeader, type Removal } from "./membership-changes.ts";
+import {
+  findContributingRemoval,
+  findRemovalOfLeader,
+  type Removal,
+} from "./membership-changes.ts";
 import { maxQuietTimeouts, measureLoggedMs, type Outage } from "./outage.ts";
 
 export interface ExplainedOutage extends Outage {
@@ -43,7 +47,8 @@ export function explainOutage(outage: Outage, logs: Logs): ExplainedOutage {
     cause,
     evidence: findEvidence(cause, outage, logs),
     fullDiskExits: listFullDiskExits(cause),
-    removal: findRemovalOfLeader(cause, outage, logs) ?? findContributingRemoval(cause, outage, logs),
+    removal:
+      findRemovalOfLeader(cause, outage, logs) ?? findContributingRemoval(cause, outage, logs),
     precedesFirstLeader: precedesFirstLeader(outage, logs),
   };
 }

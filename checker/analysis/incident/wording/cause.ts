@@ -66,7 +66,9 @@ function describeFullDisks(exits: readonly Fact[]): Statement {
 function describeRemoval(removal: Removal): Statement {
   const { member, source, remainingVoters } = removal;
   if (remainingVoters === null)
-    return citeLines(`${member} had been removed from the cluster${formatAtTime(removal)}.`, [source.line]);
+    return citeLines(`${member} had been removed from the cluster${formatAtTime(removal)}.`, [
+      source.line,
+    ]);
 
   const quorum = remainingVoters === 2 ? "both" : `${remainingVoters / 2 + 1} of them`;
   const text = `Only ${remainingVoters} voters remained after ${member} was removed${formatAtTime(removal)}, and a quorum needs ${quorum}.`;

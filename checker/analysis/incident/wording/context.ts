@@ -82,7 +82,8 @@ export function isCauseUnknown(outage: ExplainedOutage, logs: Logs): boolean {
   // A stall of an unidentified member may be the cause. It is quoted among the warnings.
   const isQuoted = logs.history.unattributed.some(({ event }) => event.kind === "stalled");
   const needsEvidence = isSilenceOf(formerLeader, cause) || cause.kind === "leaderHeardNoQuorum";
-  const isShown = evidence.length > 0 || wasLeaderRemoved(outage) || describeAdditions(outage, logs).length > 0;
+  const isShown =
+    evidence.length > 0 || wasLeaderRemoved(outage) || describeAdditions(outage, logs).length > 0;
   return needsEvidence && !isShown && !isQuoted;
 }
 

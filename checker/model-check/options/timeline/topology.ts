@@ -48,7 +48,9 @@ export class Topology {
     const group = this.#groups.get(name);
     if (group !== undefined) return group;
     const known = [...this.#groups.keys()].join(", ");
-    throw new UsageError(`${where}: unknown member or zone "${name}"; expected one of ${known}.${hint}`);
+    throw new UsageError(
+      `${where}: unknown member or zone "${name}"; expected one of ${known}.${hint}`,
+    );
   }
 
   /** Like {@link parseGroup}, but also accepts a role. */

@@ -5,6 +5,8 @@
  * still calls itself the leader for a second or two, but its clients are already waiting.
  */
 
+import { uniq } from "es-toolkit";
+
 import {
   areLinked,
   followsLeader,
@@ -16,9 +18,14 @@ import { canReach, setLinkBroken, type Member } from "#model/cluster/member.ts";
 import { noNode } from "#model/raft/ids.ts";
 import { logTermAt } from "#model/raft/log.ts";
 import type { FaultyRun } from "./faulty-run.ts";
+import type { Link } from "./network.ts";
 
 /** Returns a leader that accepts writes, and exchanges messages with a quorum of running members. */
-export function findCommittingLeader(run: FaultyRun, { quorum }: Simulator): Member | undefined {
+export function findCommittingLeader(
+  run: FaultyRun,
+  { quorum }: Simulator,
+  unusedLinks: readonly Link[] = [],
+): Member | undefined {
   if (!run.members.some(acceptsWrites)) return undefined;
 
   // The model's quorum test knows neither pauses nor short partitions, so we present them as crashes
@@ -26,12 +33,25 @@ export function findCommittingLeader(run: FaultyRun, { quorum }: Simulator): Mem
   const members = run.members.map((member) =>
     isRunning(member) ? member : { ...member, up: false },
   );
-  for (const { from, to, silentUntil } of run.network.links)
-    if (run.now < silentUntil)
-      members[from - 1] = setLinkBroken(members[from - 1]!, { to, oneWay: true }, true);
+  const silentLinks = run.network.links.filter(({ silentUntil }) => run.now < silentUntil);
+  for (const { from, to } of [...silentLinks, ...unusedLinks])
+    members[from - 1] = setLinkBroken(members[from - 1]!, { to, oneWay: true }, true);
 
   const leader = listLeadersWithQuorum(members, quorum).find(acceptsWrites);
   return leader && run.members[leader.node.id - 1];
+}
+
+/** Returns the round trip between the leader and its nearest quorum, or Infinity if no leader can commit. */
+export function measureCommitLatencyMs(run: FaultyRun, simulator: Simulator): number {
+  const { network } = run;
+  // A fault may slow down only one direction.
+  const measureMs = ({ from, to, roundTripMs }: Link): number =>
+    (roundTripMs + network.getLink(to, from).roundTripMs) / 2;
+  const canCommitWithin = (limitMs: number): boolean => {
+    const slowerLinks = network.links.filter((link) => measureMs(link) > limitMs);
+    return findCommittingLeader(run, simulator, slowerLinks) !== undefined;
+  };
+  return Math.min(...uniq(network.links.map(measureMs)).filter(canCommitWithin));
 }
 
 export const isRunning = ({ up, paused }: Member): boolean => up && paused === undefined;

@@ -23,7 +23,7 @@ import type { LinkedState, SimulatedStep } from "#checker/model-check/methods/si
 import type { TimedFault, Timeline } from "#checker/model-check/options/timeline/timeline.ts";
 import type { MemberAction } from "#model/cluster/actions.ts";
 import type { Member } from "#model/cluster/member.ts";
-import { findCommittingLeader, isLeaderSecure } from "./availability.ts";
+import { findCommittingLeader, isLeaderSecure, measureCommitLatencyMs } from "./availability.ts";
 import { TimelineInjector } from "./fault-injection.ts";
 import { FaultyRun } from "./faulty-run.ts";
 import { TimelineNetwork } from "./network.ts";
@@ -60,6 +60,8 @@ export class TimelineRun {
   /** When the last outage began or ended. */
   #changedAt = 0;
   #skippedTicks = 0;
+  /** The wait for the first commit after a link between the leader and its quorum has become slow. */
+  #slowCommit = { since: 0, until: 0 };
 
   constructor(
     private readonly simulator: Simulator,
@@ -83,7 +85,8 @@ export class TimelineRun {
     this.startMs = this.#drawWarmUpMs();
     for (const fault of timeline.faults) {
       this.#schedule(this.startMs + fault.atMs, () => {
-        if (!this.#injector.inject(fault)) this.ineffectiveFaults.push(fault);
+        if (fault.kind === "slow") this.#injectSlowLink(fault);
+        else this.#inject(fault);
       });
       this.#scheduleWrites(fault, timeline.writesPerSecond);
     }
@@ -141,6 +144,32 @@ export class TimelineRun {
     this.#events.splice(position, 0, { at, action });
   }
 
+  #inject(fault: TimedFault): void {
+    if (!this.#injector.inject(fault)) this.ineffectiveFaults.push(fault);
+  }
+
+  /**
+   * A slow commit is no outage, but one that never comes is. Suppose that the round trip to the quorum rises
+   * to 5 s, and the followers elect another leader after 1.2 s. The old leader has then committed nothing
+   * since the link became slow, so the outage began at that moment.
+   */
+  #injectSlowLink(fault: TimedFault): void {
+    const { cluster, simulator } = this;
+    const beforeMs = measureCommitLatencyMs(cluster, simulator);
+    this.#inject(fault);
+    const afterMs = measureCommitLatencyMs(cluster, simulator);
+    if (afterMs <= beforeMs) return;
+    this.#slowCommit = {
+      since: this.#findLastCommitTime(),
+      until: cluster.now + afterMs / simulator.tickMs,
+    };
+  }
+
+  #findLastCommitTime(): number {
+    const { since, until } = this.#slowCommit;
+    return this.cluster.now < until ? since : this.cluster.now;
+  }
+
   /**
    * Returns a random length for the warm-up. It is 0 if the scenario begins in the middle of a failure,
    * such as leader-down, because the cluster would otherwise recover before we measure.
@@ -183,7 +212,8 @@ export class TimelineRun {
     if (wasAvailable === (this.#leader !== undefined)) return;
 
     if (!wasAvailable) this.outageMs += (cluster.now - this.#changedAt) * simulator.tickMs;
-    this.#changedAt = cluster.now;
+    this.#changedAt = this.#findLastCommitTime();
+    this.#slowCommit = { since: 0, until: 0 };
   }
 
   #isLeaderStable(): boolean {

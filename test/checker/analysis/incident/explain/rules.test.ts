@@ -346,11 +346,17 @@ describe("causes", () => {
 });
 
 describe("the removal of the leader", () => {
-  const removeLeaderAt = (seconds: number): Step => [seconds, "b", ["removed member $a from cluster 5f"]];
+  const removeLeaderAt = (seconds: number): Step => [
+    seconds,
+    "b",
+    ["removed member $a from cluster 5f"],
+  ];
 
   test("is the cause of the election that follows", async () => {
     const report = await explain(removeLeaderAt(9), ...elect(10, "b", 3, "c"));
-    expect(report.outages[0]!.cause.text).toContain("a had been removed from the cluster at 10:00:09");
+    expect(report.outages[0]!.cause.text).toContain(
+      "a had been removed from the cluster at 10:00:09",
+    );
     expect(report.unexplained).toEqual([]);
     expect(report.fixes).toEqual([expect.stringContaining("etcdctl move-leader")]);
     expect(JSON.stringify(report)).not.toMatch(/do not show why|add the rest/);

@@ -111,6 +111,26 @@ slowTest("a round trip above the election timeout fails the leader's quorum chec
   expect([slow("500ms"), slow("3s")]).toEqual([0, 1]);
 });
 
+slowTest("a leader that is replaced before its first slow commit counts as partitioned", () => {
+  const measure = (...timeline: NonNullable<Fields["timeline"]>) =>
+    simulate("etcd-3.6", { ...threeZones, leader: "c", timeline }, 60).meanMs;
+  const partitionedMs = measure({ partition: "c", for: "6s" });
+  const slowMs = measure({ slow: "c", roundTrip: "8s", for: "6s" });
+  expect(Math.abs(slowMs - partitionedMs)).toBeLessThan(200);
+});
+
+slowTest.for<[string, Fields["leader"], "3s" | "100ms"]>([
+  ["after the first slow commit", "c", "3s"],
+  ["beside a slow link that the quorum does not need", "a", "100ms"],
+])("a pause %s stops commits only while it lasts", ([, leader, at]) => {
+  const timeline = [
+    { slow: "c", roundTrip: "400ms" },
+    { at, pause: "leader", for: "200ms" },
+  ] as const;
+  const { outagesMs } = simulate("etcd-3.6", { ...threeZones, leader: leader!, timeline }, 20);
+  expect(new Set(outagesMs)).toEqual(new Set([200]));
+});
+
 slowTest("writes leave a restarted member with a stale log, so it cannot win", () => {
   const fields: Fields = {
     leader: "mn-0",
