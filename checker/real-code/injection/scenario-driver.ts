@@ -97,6 +97,14 @@ export class ScenarioDriver extends Nemesis {
     return !links.some((link) => this.#blockedLinks.has(link));
   }
 
+  /**
+   * A leader first sends its transferee the entries that it lacks. If the scenario has partitioned the
+   * leader in order to lose those entries, a transfer would carry them across the partition.
+   */
+  override mayElectByTransfer(leader: number, member: number): boolean {
+    return this.areConnected(leader, member) || !this.isAhead(leader, member);
+  }
+
   /** Lists the members that are not partitioned. */
   listConnected(): number[] {
     return this.members.filter((id) => !this.#partitioned.has(id));

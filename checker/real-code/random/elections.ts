@@ -132,7 +132,7 @@ export async function runElection(
 async function startCampaign(nemesis: Nemesis, member: number): Promise<void> {
   const { run, random, faultMix } = nemesis;
   const leader = random.chance(faultMix.electByTransfer) ? nemesis.findNewestLeader() : undefined;
-  if (leader !== undefined && leader !== member) {
+  if (leader !== undefined && leader !== member && nemesis.mayElectByTransfer(leader, member)) {
     await nemesis.takeStep("transfer", leader, member);
     for (const message of run.observations.at(-1)!.sent)
       if (message.to === member) await nemesis.deliver(message);

@@ -215,6 +215,11 @@ export class Nemesis {
     }
   }
 
+  /** Tests whether the election of `member` may begin with a leadership transfer from `leader`. */
+  mayElectByTransfer(_leader: number, _member: number): boolean {
+    return true;
+  }
+
   isLeader(member: number): boolean {
     return this.run.states[member]!.isLeader;
   }

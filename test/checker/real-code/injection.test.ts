@@ -124,8 +124,7 @@ slowTest("followers that reply only in a tick commit writes before a recovery", 
 });
 
 slowTest("each scenario is reached, and each fault is injected", async (context) => {
-  // A scripted election fails in about one of 50 attempts, so each scenario needs room for several runs.
-  const options = { seed: getTestSeed(context), steps: 50_000 };
+  const options = { seed: getTestSeed(context), steps: 30_000 };
   const { runs, sweep } = await collectRuns(textbookCommand("plain"), options);
   const reached = sweep!.scenarios.filter(({ cameAbout }) => cameAbout);
   expect(reached.map(({ name }) => name)).toStrictEqual(
