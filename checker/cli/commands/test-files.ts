@@ -19,10 +19,8 @@ import { serializeQuorateDocument } from "#traces/format/write.ts";
 import { parseDestination } from "#traces/save/destination.ts";
 import type { OutputFolder } from "#traces/save/output-folder.ts";
 import { clearFile, saveFile } from "#traces/save/save-files.ts";
+import { defaultTestFolder, testReportNames } from "./earlier-reports.ts";
 import { openReportFolder } from "./saved-run-paths.ts";
-
-const defaultFolder = join("traces-out", "test");
-const reportNames = ["index.html", "report.json", "junit.xml"];
 
 export class TestFiles {
   /** Undefined if no runs are saved, because of `--no-out` or because `--out` names an HTML file. */
@@ -45,8 +43,8 @@ export class TestFiles {
       clearFile(out);
       return new TestFiles(undefined, out);
     }
-    const options = { reportNames, known, isDefault: out === undefined };
-    return new TestFiles(await openReportFolder(out ?? defaultFolder, options));
+    const options = { reportNames: testReportNames, known, isDefault: out === undefined };
+    return new TestFiles(await openReportFolder(out ?? defaultTestFolder, options));
   }
 
   /**

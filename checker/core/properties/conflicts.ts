@@ -32,9 +32,11 @@ export const isSameLeadership = (a: LogInTerm, b: LogInTerm): boolean =>
 const nameBoth = (a: LogInTerm, b: LogInTerm): Phrase =>
   a.id === b.id ? phrase`two states of ${a}` : phrase`${a} and ${b}`;
 
+export const differentTimesNote = ", at different times";
+
 /** Notes in a message that the two facts never held in the same state. */
 export const atDifferentTimes = (conflict: InvariantFailure | null): InvariantFailure | null =>
-  conflict && { ...conflict, reason: phrase`${conflict.reason}, at different times` };
+  conflict && { ...conflict, reason: phrase`${conflict.reason}${differentTimesNote}` };
 
 export const asLeader = ({ id, term }: LogInTerm): InvolvedMember => ({
   kind: "leads",

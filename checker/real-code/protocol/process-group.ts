@@ -66,7 +66,9 @@ function guardGroup(pid: number): () => void {
 
 function describeSpawnError(program: string, error: NodeJS.ErrnoException): UsageError {
   const reasons: Record<string, string> = {
-    ENOENT: "no such program. For a file in this folder, begin its name with ./",
+    ENOENT: /[\\/]/.test(program)
+      ? "no such program"
+      : "no such program. For a file in this folder, begin its name with ./",
     ENOTDIR: "a part of its path is not a folder",
     EACCES: "it is not executable. For a script, name its interpreter first, as in: node FILE",
   };

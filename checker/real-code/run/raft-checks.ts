@@ -8,7 +8,7 @@
 
 import { memoize } from "es-toolkit";
 
-import { asCommitter } from "#checker/core/properties/conflicts.ts";
+import { asCommitter, differentTimesNote } from "#checker/core/properties/conflicts.ts";
 import { History } from "#checker/core/properties/history.ts";
 import {
   formatInvariantFailure,
@@ -208,7 +208,10 @@ export class RaftChecks {
   #report({ name }: NamedInvariant, failure: InvariantFailure | string | null): void {
     if (failure === null) return;
     const involved = typeof failure === "string" ? [] : failure.involvedMembers;
-    this.fail(name, formatInvariantFailure(failure, labelMember), "", involved);
+    // The model checker tests each state first, so a conflict with the history must span two states. We test
+    // only the history, and the two facts may well hold at the same time.
+    const reason = formatInvariantFailure(failure, labelMember).replace(differentTimesNote, "");
+    this.fail(name, reason, "", involved);
   }
 }
 

@@ -91,7 +91,9 @@ export class RunPlanner {
    * should hear of that now, and not after a search of several hours.
    */
   findSizeWarning(): string | undefined {
-    const { members } = this.options;
+    const { members, origin } = this.options;
+    // Variations of a saved run take their cluster from it, and not from the command line.
+    if (origin !== undefined) return undefined;
     if (members === undefined || this.#standby !== 0 || !this.#canAddMembers) return undefined;
 
     const excluded = members.some((size) => size > 1)

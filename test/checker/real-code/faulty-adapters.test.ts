@@ -76,6 +76,7 @@ test("a command that does not start, or ends at once, is a usage error that quot
       "cannot start the adapter no-such-adapter: no such program",
     ) as string,
   });
+  expect((await run("./no-such-adapter")).err).toMatch(/: no such program\n$/);
   expect((await run(join(import.meta.filename, "x"))).code).toBe(2);
   const { code, err } = await run(process.execPath, "-e", "throw new TypeError('no library')");
   expect(code).toBe(2);

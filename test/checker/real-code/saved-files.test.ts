@@ -15,14 +15,14 @@ import { expect, test, type TestContext } from "vitest";
 
 import { readSavedFiles } from "#checker/real-code/failures/saved-files.ts";
 import type { ReplayReport, TestReport } from "#checker/real-code/report/schema.ts";
-import { saveIfAbsent } from "#traces/save/save-files.ts";
+import { saveFile, saveIfAbsent } from "#traces/save/save-files.ts";
 import { runWithoutDefaults } from "#test/checker/cli/in-process.ts";
 import { pollUntil, spawnQuorate } from "#test/support/processes.ts";
 import { slowTest } from "#test/support/suite.ts";
 import { createTempDirectory } from "#test/support/temp-directory.ts";
 import { skipOnWindows } from "#test/support/windows.ts";
 import { lookalikeCommand } from "./lookalike-bugs.ts";
-import { soloCommand, testAdapter, toyCommand, unwrap } from "./toy.ts";
+import { soloCommand, testAdapter, textbookCommand, toyCommand, unwrap } from "./toy.ts";
 
 const twoLeaders = join(import.meta.dirname, "archive/ElectionSafety.json");
 const staleRead = join(import.meta.dirname, "archive/LinearizableReads.json");
@@ -191,6 +191,43 @@ slowTest("no report of an earlier search is left after an error", async (context
 
   expect((await testAdapter("--out", missingAdapter, out)).code).toBe(2);
   expect(readdirSync(out)).toStrictEqual([]);
+});
+
+test.for([
+  ["test --steps many --out OUT -- ./adapter", []],
+  ["test --no-such-option --out=OUT -- ./adapter", []],
+  ["test --seed 1 --seed 2 --out OUT -- ./adapter", []],
+  ["replay fixed --steps many --out OUT -- ./adapter", []],
+  ["test --help --out OUT -- ./adapter", ["report.json"]],
+  ["test --out OUT", ["report.json"]],
+  ["test --steps many --no-out -- ./adapter --out OUT", ["report.json"]],
+] as const)("after `%s`, the earlier reports are %j", async ([commandLine, kept], context) => {
+  const out = createTempDirectory(context);
+  saveFile(join(out, "report.json"), '{\n "quorateVersion": "1.5.0"\n}\n');
+  writeFileSync(join(out, "junit.xml"), "the user's own file");
+
+  await runWithoutDefaults(...commandLine.split(" ").map((word) => word.replace("OUT", out)));
+  expect(readdirSync(out).sort()).toStrictEqual(["junit.xml", ...kept]);
+});
+
+slowTest("two leaders are not said to lead at different times", async () => {
+  const command = toyCommand("forgets-vote");
+  const { out } = await runWithoutDefaults("replay", twoLeaders, "--", ...command);
+  expect(unwrap(out)).toMatch(/both leaders in term 1\. .* n2, n3: leader, term 1/);
+});
+
+slowTest("replay gives no advice about options that only test has", async () => {
+  const run = join(import.meta.dirname, "archive/SameLogSameVoters.json");
+  const quorate = spawnQuorate([
+    "replay",
+    run,
+    "--steps",
+    "100",
+    "--",
+    ...textbookCommand("plain"),
+  ]);
+  expect(await quorate.ended).not.toBe(2);
+  expect(quorate.err()).not.toContain("--standby");
 });
 
 test("a name is taken as soon as another process has reserved it", (context) => {

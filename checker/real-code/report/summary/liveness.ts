@@ -14,9 +14,13 @@ import { formatAmount } from "./quantities.ts";
 export function describeLivenessChecks(report: TestReport): string[] {
   const { recoveries } = report;
   const { runs, stuck, abandoned = 0 } = recoveries;
+  const worstCase =
+    recoveries.elections === 0 && recoveries.ticks === 0
+      ? "It never had to wait for a leader."
+      : `It never needed more than ${formatWorstCase(report, recoveries)} to elect a leader.`;
   return compact([
     runs > 0 &&
-      `The cluster recovered ${formatTimesOccurred(runs)} after faults stopped. It never needed more than ${formatWorstCase(report, recoveries)} to elect a leader.`,
+      `The cluster recovered ${formatTimesOccurred(runs)} after faults stopped. ${worstCase}`,
     stuck > 0 &&
       `${formatAmount(stuck, "run")} got stuck in a way that --skip or the adapter's "limits" allow.`,
     abandoned > 0 &&
