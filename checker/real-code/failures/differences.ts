@@ -1,7 +1,7 @@
 /**
  * Finds the first difference between two runs of the same steps, and describes it. For example:
  *
- *     member 1 sends nothing instead of Granted to 3
+ *     n1 sends nothing instead of Granted to n3
  *
  * Between two builds, this shows where a fix takes effect. Within one build, it shows that the adapter is not
  * deterministic. We ignore the bodies and the order of messages, since a library's threads can change those.
@@ -9,8 +9,8 @@
 
 import { isEqual, maxBy } from "es-toolkit";
 
+import { labelMember, labelMembers } from "#checker/real-code/run/labels.ts";
 import { toPlainLine } from "#traces/util/escape.ts";
-import { formatList } from "#traces/util/format.ts";
 import type { Outcome, RunRecord, SavedState, SavedStep } from "./saved-run.ts";
 
 /** What one member did in one step, with its full state before and after. */
@@ -80,14 +80,14 @@ function compareRuns(
 }
 
 function describeImpossibleStep({ op, member, message, job }: SavedStep): string {
-  if (message) return `no ${toPlainLine(message.type)} from member ${message.from} can arrive`;
-  return job ? `member ${member} has no such ${job.kind} pending` : `"${op}" is not possible`;
+  if (message) return `no ${toPlainLine(message.type)} from ${labelMember(message.from)} can arrive`;
+  return job ? `${labelMember(member)} has no such ${job.kind} pending` : `"${op}" is not possible`;
 }
 
 function compareMembers(original: StepResponse, replay: StepResponse): string | null {
   const [originalSent, replaySent] = [describeSent(original), describeSent(replay)];
   if (originalSent !== replaySent)
-    return `member ${original.member} sends ${replaySent} instead of ${originalSent}`;
+    return `${labelMember(original.member)} sends ${replaySent} instead of ${originalSent}`;
   return compareFields(original.member, toComparable(original.after), toComparable(replay.after));
 }
 
@@ -100,11 +100,11 @@ function compareClients(original: StepResponse, replay: StepResponse): string | 
   return compareFields(original.member, listEvents(original), listEvents(replay));
 }
 
-/** For example: "Vote to 1 and 3, and Stale to 2". */
+/** For example: "Vote to n1 and n3, and Stale to n2". */
 function describeSent({ sent = [] }: StepResponse): string {
   const kinds = Array.from(
     Map.groupBy(sent, ({ type }) => type),
-    ([type, messages]) => `${type} to ${formatList(messages.map(({ to }) => String(to)).sort())}`,
+    ([type, messages]) => `${type} to ${labelMembers(messages.map(({ to }) => to))}`,
   );
   return kinds.sort().join(", and ") || "nothing";
 }
@@ -127,6 +127,6 @@ function compareFields(
     (each) => original[each] !== undefined && !isEqual(original[each], replay[each]),
   );
   if (name === undefined) return null;
-  if (replay[name] === undefined) return `member ${member} does not report "${name}"`;
-  return `at member ${member}, "${name}" is ${JSON.stringify(replay[name])} instead of ${JSON.stringify(original[name])}`;
+  if (replay[name] === undefined) return `${labelMember(member)} does not report "${name}"`;
+  return `on ${labelMember(member)}, "${name}" is ${JSON.stringify(replay[name])} instead of ${JSON.stringify(original[name])}`;
 }

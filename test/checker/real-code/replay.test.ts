@@ -41,7 +41,7 @@ function editRun(context: TestContext, path: string, changes: Partial<SavedRun>)
 slowTest("a replay on a fixed library passes, and says what differs", async () => {
   const { code, out } = await replay([twoLeaders, "--steps", "5000"], toyCommand());
   expect(out).toMatch(
-    /^PASS ElectionSafety did not reproduce in 10 replays, nor in .* variations .* 5,000 steps of new runs.* In step 6 of 7 \(event \d of the saved run\), member 1 sends nothing instead of Granted to 3\./,
+    /^PASS ElectionSafety did not reproduce in 10 replays, nor in .* variations .* 5,000 steps of new runs.* In step 6 of 7 \(event \d of the saved run\), n1 sends nothing instead of Granted to n3\./,
   );
   expect(code).toBe(0);
 });
@@ -49,14 +49,14 @@ slowTest("a replay on a fixed library passes, and says what differs", async () =
 test("a bug is found near the saved steps although its messages have been renamed", async () => {
   const { code, out } = await replay([twoLeaders], toyCommand("forgets-vote", "renamed"));
   expect(out).toMatch(/^FAIL ElectionSafety: .* This is a variation of the saved run/);
-  expect(out).toContain("In step 1 of 7 (event 1 of the saved run), member 2 sends RaftVote");
+  expect(out).toContain("In step 1 of 7 (event 1 of the saved run), n2 sends RaftVote");
   expect(code).toBe(1);
 });
 
 for (const [flag, cause] of [
-  ["renamed", "in step 1 of 7, member 2 sends RaftVote to 1 and 3 instead of Vote to 1 and 3"],
-  ["hides-log", 'at the start, member 1 does not report "first"'],
-  ['patch=tick {"sent":[]}', "in step 1 of 7, member 2 sends nothing instead of Vote"],
+  ["renamed", "in step 1 of 7, n2 sends RaftVote to n1 and n3 instead of Vote to n1 and n3"],
+  ["hides-log", 'at the start, n1 does not report "first"'],
+  ['patch=tick {"sent":[]}', "in step 1 of 7, n2 sends nothing instead of Vote"],
 ]) {
   slowTest(`a replay that ${flag} makes diverge is unknown`, async () => {
     const { code, out } = await replay([twoLeaders, "--steps", "5000"], toyCommand(flag!));
