@@ -80,7 +80,8 @@ function compareRuns(
 }
 
 function describeImpossibleStep({ op, member, message, job }: SavedStep): string {
-  if (message) return `no ${toPlainLine(message.type)} from ${labelMember(message.from)} can arrive`;
+  if (message)
+    return `no ${toPlainLine(message.type)} from ${labelMember(message.from)} can arrive`;
   return job ? `${labelMember(member)} has no such ${job.kind} pending` : `"${op}" is not possible`;
 }
 

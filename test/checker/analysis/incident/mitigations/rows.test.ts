@@ -263,7 +263,7 @@ test("a table has each row's figures, and the extent and chance of the first", (
       "Safety holds. A counterexample for the first row shows a livelock: elections repeat forever.",
     ],
     assumed: [
-      "The searches have instant messages, links that keep messages in order, clocks within 1 tick of each other and no new faults or requests.",
+      "The searches have zero message delay, links that keep messages in order, clocks within 1 tick of each other and no new faults or requests.",
       "Outage times come from a simulation with 2 ms latency.",
       "The last row begins with a healthy cluster, which one follower leaves and rejoins.",
     ],
