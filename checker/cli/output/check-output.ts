@@ -21,7 +21,7 @@ import { join } from "node:path";
 import { compact, dropWhile, sumBy, uniq, partition, zip } from "es-toolkit";
 
 import { isAboutSafety } from "#checker/verdict/result.ts";
-import { formatCounterexampleTable } from "#checker/model-check/check/report/counterexample-table.ts";
+import { formatCounterexampleTable } from "#checker/model-check/methods/counterexample-table.ts";
 import { stateHeadline, formatRowHeadline } from "#checker/model-check/check/report/headline.ts";
 import { contrastRows } from "#checker/model-check/check/report/differences.ts";
 import { findShownTrace, findStuckRun } from "#checker/model-check/check/report/files.ts";

@@ -2,7 +2,7 @@
 
 import { h } from "preact";
 
-import { findInvolvedMembers } from "#checker/model-check/check/report/counterexample-table.ts";
+import { findInvolvedMembers } from "#checker/model-check/methods/counterexample-table.ts";
 import { findCompiledModule } from "#checker/model-check/modules/loading/registry.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import {

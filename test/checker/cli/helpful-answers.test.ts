@@ -8,7 +8,7 @@ import { check } from "#checker/api.ts";
 import { formatCheckOutput } from "#checker/cli/output/check-output.ts";
 import { chooseHint } from "#checker/cli/output/hints.ts";
 import { checkOnThisThread } from "#checker/library/check-variant.ts";
-import { formatCounterexampleTable } from "#checker/model-check/check/report/counterexample-table.ts";
+import { formatCounterexampleTable } from "#checker/model-check/methods/counterexample-table.ts";
 import { buildRow, livelock, mine } from "#test/checker/model-check/check/report/rows.ts";
 import { checkPart, edit } from "#test/checker/model-check/modules/designs.support.ts";
 import { writeFile } from "#test/checker/model-check/modules/modules.support.ts";

@@ -103,7 +103,8 @@ slowTest("--skip NoPanic goes on after a panic", async () => {
 });
 
 slowTest("without PreVote, a follower that returns forces the leader to step down", async () => {
-  const { incidents, recoveries } = await searchToy("--steps 40000 --members 3");
+  const { incidentsByKind, recoveries } = await searchToy("--steps 40000 --members 3");
+  const incidents = incidentsByKind!.find(({ kind }) => kind === "partition")!;
   expect(incidents.runs).toBeGreaterThan(0);
   expect(incidents.deposed).toBe(incidents.runs);
 

@@ -75,11 +75,13 @@ test("the adapter reaches etcd#11510, which the planted adapter avoids unless it
 test("a follower that returns deposes the leader only without PreVote", async (context) => {
   const search = async (flag: string) => {
     const options = { seed: getTestSeed(context), steps: 100_000, members: [3] };
-    return (await searchCommand([planted, flag], options)).statistics.incidents;
+    return (await searchCommand([planted, flag], options)).statistics;
   };
   const [without, withPreVote] = [await search("-pre-vote=false"), await search("-pre-vote")];
-  expect(Math.min(without.runs, withPreVote.runs)).toBeGreaterThan(0);
-  expect([without.deposed, withPreVote.deposed]).toStrictEqual([without.runs, 0]);
+  // A member that reboots does not campaign while it is down, so only a partition always raises its term.
+  const partitions = without.incidentsByKind.get("partition")!;
+  expect(Math.min(partitions.runs, withPreVote.incidents.runs)).toBeGreaterThan(0);
+  expect([partitions.deposed, withPreVote.incidents.deposed]).toStrictEqual([partitions.runs, 0]);
 });
 
 test("a failure replays with the bug, and not without it", async () => {

@@ -6,7 +6,7 @@ import { expect, test } from "vitest";
 import { runReplayCommand } from "#checker/cli/commands/replay.ts";
 import { readTraceFile } from "#checker/cli/commands/trace-input.ts";
 import { verifyTrace } from "#checker/library/replay/verify.ts";
-import { formatCounterexampleTable } from "#checker/model-check/check/report/counterexample-table.ts";
+import { formatCounterexampleTable } from "#checker/model-check/methods/counterexample-table.ts";
 import { slowTest } from "#test/support/suite.ts";
 import type { Trace } from "#traces/format/documents.ts";
 import { formatCounterexample, withEvents } from "#traces/render/counterexample.ts";

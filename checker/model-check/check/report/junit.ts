@@ -8,7 +8,7 @@
 
 import { compact } from "es-toolkit";
 
-import { formatCounterexampleTable } from "./counterexample-table.ts";
+import { formatCounterexampleTable } from "#checker/model-check/methods/counterexample-table.ts";
 import { formatResultsAsJunit, type WordedResult } from "#checker/verdict/junit.ts";
 import { isViolation } from "#checker/verdict/result.ts";
 import {
