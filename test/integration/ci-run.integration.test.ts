@@ -1,7 +1,7 @@
 /** Runs .ci/run with stand-ins for the programs that it starts, to see how it ends. */
 
 import { spawnSync } from "node:child_process";
-import { writeFileSync } from "node:fs";
+import { copyFileSync, mkdirSync, writeFileSync } from "node:fs";
 import { delimiter, join } from "node:path";
 
 import { expect, test, type TestContext } from "vitest";
@@ -27,9 +27,13 @@ case "$*" in
 esac`;
   for (const name of ["npm", "npx", "go", "jq", "apt-get"])
     writeFileSync(join(directory, name), script, { mode: 0o755 });
+  // The script runs from a copy, so that it finds a stand-in for the slow .ci/lint-kits too.
+  mkdirSync(join(directory, ".ci"));
+  copyFileSync(join(repositoryRoot, ".ci/run"), join(directory, ".ci/run"));
+  writeFileSync(join(directory, ".ci/lint-kits"), "#!/bin/sh\n", { mode: 0o755 });
   const env = { ...process.env, PATH: [directory, process.env["PATH"]].join(delimiter) };
   const { status, stderr } = spawnSync("bash", [".ci/run", ...args], {
-    cwd: repositoryRoot,
+    cwd: directory,
     encoding: "utf8",
     env,
     timeout: context.task.timeout,

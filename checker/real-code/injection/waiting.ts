@@ -80,7 +80,8 @@ export async function waitForEvent(
 ): Promise<boolean> {
   const hasHappened = (): boolean => eventTests[event](before, driver.run.states[member]!);
   await flush(driver, driver.members, hasHappened);
-  for (const _ of countTicks(driver)) {
+  const ticks = countTicks(driver);
+  while (!ticks.next().done) {
     for (const id of driver.listConnected()) {
       if (hasHappened()) return true;
       await driver.takeStep("tick", id, 1);

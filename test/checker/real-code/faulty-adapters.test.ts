@@ -145,7 +145,7 @@ slowTest("a hang ends the search, and leaves no process behind", async (context)
   );
   expect(await quorate.ended).toBe(1);
   expect(unwrap(quorate.out())).toMatch(
-    /^FAIL NoPanic: the adapter did not respond for 2 s\..* a client writes .* It stopped because the adapter hangs\./,
+    /^FAIL NoPanic: the adapter did not respond for 2 s\..* A client writes .* It stopped because the adapter hangs\./,
   );
   await pollUntil("the children to end", 60, () => !readPids(pids).some(isRunning));
 });

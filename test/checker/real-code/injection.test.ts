@@ -324,8 +324,8 @@ slowTest.for([
     limits: new Limits({ progress }),
     onRun: () => events.push("run"),
   });
-  const expected = warnings.map((pattern): unknown => expect.stringMatching(pattern));
-  expect(events).toStrictEqual([...expected, "run"]);
+  for (const [i, pattern] of warnings.entries()) expect(events[i]).toMatch(pattern);
+  expect(events.slice(warnings.length)).toStrictEqual(["run"]);
 });
 
 test("the benchmark has a bug for each fault", () => {

@@ -9,6 +9,7 @@ import type { SavedRun } from "#checker/real-code/failures/saved-run.ts";
 import { replaySavedRuns } from "#checker/real-code/replay/replay-saved.ts";
 import type { ReplayReport } from "#checker/real-code/report/schema.ts";
 import { Limits } from "#checker/core/explore/limits.ts";
+import { silentProgressReporter } from "#checker/core/explore/progress-reporter.ts";
 import { runWithoutDefaults } from "#test/checker/cli/in-process.ts";
 import { spawnQuorate } from "#test/support/processes.ts";
 import { getTestSeed } from "#test/support/seeded.ts";
@@ -144,11 +145,12 @@ slowTest("all saved runs are replayed before the search near any of them", async
   const fixed = await saveFirstFailure(context, lookalikeCommand("staleAfterCompact"));
   const open = await saveFirstFailure(context, lookalikeCommand("panicsWhenEmpty"));
   // The time runs out when the first search begins.
+  let isSearching = false;
+  const note = (text: string) => void (isSearching ||= text.startsWith("searching"));
   const limits = new Limits({
-    hasEnded: () => note.mock.calls.some(([text]) => text.startsWith("searching")),
+    hasEnded: () => isSearching,
+    progress: { ...silentProgressReporter, note },
   });
-  const note = vi.spyOn(limits.progress, "note");
-  context.onTestFinished(() => note.mockRestore());
 
   const savedFiles = [fixed, open].map((path) => ({ path, saved: readRun(path) }));
   const options = { limits, maxCallMs: 60_000, skip: [], shrinks: false, nearbySteps: 1e9 };

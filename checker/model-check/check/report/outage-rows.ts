@@ -59,7 +59,7 @@ export function toSimulatedRow({ request, results }: Row): SimulatedRow | null {
     settings: mapValues(
       pickBy(settings, (value) => value !== undefined),
       String,
-    ) as SimulatedRow["settings"],
+    ),
     timeline,
     estimate: searched.find(({ recovery }) => recovery?.timeline)?.recovery as OutageEstimate,
     results: searched,
