@@ -87,13 +87,18 @@ export class SafetyChecks {
    * applies or acknowledges. If it sends its commit index to a follower, the follower's report counts.
    */
   #findPromisedCommit(observation: Observation, isStalled: boolean): number | undefined {
-    const { member, before, after } = observation;
+    const { command, member, before, after } = observation;
     // A member that shut down after an I/O error will never complete its pending writes.
     const mayHavePendingWrites = isStalled || after.isStopped;
     if (after.commit === undefined || !mayHavePendingWrites) return after.commit;
 
     const wasToldByLeader = !before.isLeader && !after.isLeader && after.commit !== before.commit;
     if (wasToldByLeader) return after.commit;
+
+    // A write that has failed is no longer pending, unless the member is retrying it.
+    const hasDroppedWrite =
+      command.op === "fail" && !after.isStopped && after.jobs.every(({ kind }) => kind === "apply");
+    if (hasDroppedWrite && after.commit !== before.commit) return after.commit;
 
     const promisedEarlier = this.#promisedCommits[member] ?? 0;
     const actedOn = this.clients.findIndexActedOn(observation);

@@ -147,7 +147,7 @@ slowTest(
     expect(page).not.toContain("<script>alert");
     const junit = readFileSync(join(out, "junit.xml"), "utf8");
     expect(junit).toMatch(
-      /name="LinearizableReads".*\n *<failure message="LinearizableReads: a read at/,
+      /name="LinearizableReads".*\n *<failure message="LinearizableReads: stale read on/,
     );
     expect((await replay(join(out, "LinearizableReads.json"), flags)).code).toBe(1);
   },
