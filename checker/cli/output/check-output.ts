@@ -26,7 +26,7 @@ import { stateHeadline, formatRowHeadline } from "#checker/model-check/check/rep
 import { contrastRows } from "#checker/model-check/check/report/differences.ts";
 import { findShownTrace, findStuckRun } from "#checker/model-check/check/report/files.ts";
 import { buildOutageReport } from "#checker/model-check/check/report/outages.ts";
-import type { SavedFiles } from "#checker/model-check/check/report/saved-files.ts";
+import type { SavedTraceFiles } from "#checker/model-check/check/report/saved-files.ts";
 import {
   countStates,
   describeScenarioBounds,
@@ -59,7 +59,7 @@ import { colorVerdict, formatSplitTable, type Cell } from "./table.ts";
 interface OutputOptions {
   readonly elapsedMs: number;
   readonly jobs?: number | undefined;
-  readonly saved?: SavedFiles | undefined;
+  readonly saved?: SavedTraceFiles | undefined;
   /** Whether to list every search, with its bounds and results. */
   readonly verbose?: boolean | undefined;
 }
@@ -289,7 +289,7 @@ const hasTraceToShow = (row: Row): boolean =>
   row.results.some(({ trace }) => trace?.hasSimulatedTimes) ||
   findPrimaryFailure(row)?.trace?.claim.kind === "walk";
 
-function formatPaths(rows: readonly Row[], saved: SavedFiles | undefined): string[] {
+function formatPaths(rows: readonly Row[], saved: SavedTraceFiles | undefined): string[] {
   if (saved === undefined) return [];
   const { directory, page, traces } = saved;
   const [trace] = traces.values();

@@ -38,7 +38,7 @@ import { toSharedPath } from "#traces/util/shared-path.ts";
 import { findComparison } from "./comparison.ts";
 import { buildReport } from "./json.ts";
 import { formatJunitReport } from "./junit.ts";
-import type { SavedFiles } from "./saved-files.ts";
+import type { SavedTraceFiles } from "./saved-files.ts";
 
 /**
  * Renders a trace with the playground. This folder may not import the playground, so the command
@@ -101,7 +101,7 @@ export const serializeTrace = (trace: Trace, directory?: string): string =>
   serializeQuorateDocument(withEvents(trace), directory);
 
 /** @throws UsageError if the file cannot be written, or one that is not quorate's is in the way. */
-export function saveTrace(trace: Trace, path: string): SavedFiles {
+export function saveTrace(trace: Trace, path: string): SavedTraceFiles {
   const [directory, name] = [dirname(path), basename(path)];
   saveFile(path, serializeTrace(trace, directory));
   return { directory, traces: new Map([[trace, name]]) };
@@ -116,7 +116,7 @@ export async function savePage(
   rows: readonly Row[],
   path: string,
   renderTrace: RenderTracePage,
-): Promise<SavedFiles> {
+): Promise<SavedTraceFiles> {
   const trace = rows.length === 1 ? findCounterexample(rows[0]!) : undefined;
   saveFile(path, await (trace ? renderTrace(trace) : renderResults(rows, new Map())));
   return { directory: dirname(path), page: basename(path), traces: new Map() };
@@ -128,7 +128,7 @@ export async function saveDirectory(
   folder: OutputFolder,
   renderTrace: RenderTracePage,
   elapsedMs?: number,
-): Promise<SavedFiles> {
+): Promise<SavedTraceFiles> {
   const { traces, pages } = nameFiles(rows);
   const locateFiles = (directory: string) => ({ directory, page: "index.html", traces });
 

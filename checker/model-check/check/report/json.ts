@@ -30,7 +30,7 @@ import { listUnsupported } from "#model/cluster/variants/unsupported.ts";
 import type { Writable } from "#model/raft/update.ts";
 import { pickDefined } from "#traces/util/pick-defined.ts";
 import { countStates, nameUnit } from "./remarks.ts";
-import type { SavedFiles } from "./saved-files.ts";
+import type { SavedTraceFiles } from "./saved-files.ts";
 import {
   recoveryFields,
   type CheckReport,
@@ -44,7 +44,7 @@ import {
 } from "./schema.ts";
 import { missesChange } from "./search-lines.ts";
 
-export function buildReport(rows: readonly Row[], saved?: SavedFiles): CheckReport {
+export function buildReport(rows: readonly Row[], saved?: SavedTraceFiles): CheckReport {
   return {
     format: "quorate-report",
     version: 6,
@@ -55,7 +55,7 @@ export function buildReport(rows: readonly Row[], saved?: SavedFiles): CheckRepo
   };
 }
 
-export function summarizeRow(row: Row, saved?: SavedFiles): RowSummary {
+export function summarizeRow(row: Row, saved?: SavedTraceFiles): RowSummary {
   const failure = findPrimaryFailure(row);
   const properties = selectForEachProperty(row.results).map(
     (result) => [result.property, summarizeProperty(result, row, saved)] as const,
@@ -82,7 +82,7 @@ export function summarizeRow(row: Row, saved?: SavedFiles): RowSummary {
   };
 }
 
-export const listSearchResults = (row: Row, saved?: SavedFiles): ReportedResult[] =>
+export const listSearchResults = (row: Row, saved?: SavedTraceFiles): ReportedResult[] =>
   [...row.results, ...row.advisoryResults].map((result) => ({
     label: row.request.label,
     property: result.property,
@@ -95,7 +95,7 @@ export const listSearchResults = (row: Row, saved?: SavedFiles): ReportedResult[
 // A property
 
 /** Summarizes one property over all scopes. `prevailing` is the result that gives it its verdict. */
-function summarizeProperty(prevailing: Result, row: Row, saved?: SavedFiles): PropertySummary {
+function summarizeProperty(prevailing: Result, row: Row, saved?: SavedTraceFiles): PropertySummary {
   const examined = row.results.filter(
     ({ property, cause }) =>
       property === prevailing.property && cause !== "skipped" && cause !== "ended",
@@ -159,7 +159,7 @@ function mergeParts(scopes: readonly ScopeSummary[]): ScopeSummary[] {
 
 export function summarizeResult(
   result: Result,
-  saved?: SavedFiles,
+  saved?: SavedTraceFiles,
 ): Omit<ScopeSummary, "kind" | "scenario"> {
   const { states, bounds = {}, assumes, notes = [] } = result;
   const unit = nameUnit(result) === "states" ? "states" : "steps";
@@ -175,7 +175,7 @@ export function summarizeResult(
   };
 }
 
-function summarizeOutcome(result: Result, saved: SavedFiles | undefined) {
+function summarizeOutcome(result: Result, saved: SavedTraceFiles | undefined) {
   const counterexample = isViolation(result) ? saved?.traces.get(result.trace) : undefined;
   return {
     verdict: result.verdict,

@@ -4,7 +4,7 @@
 
 import type { Trace } from "#traces/format/documents.ts";
 
-export interface SavedFiles {
+export interface SavedTraceFiles {
   readonly directory: string;
   /** The names of the page and of each trace's JSON in that directory. */
   readonly page?: string;

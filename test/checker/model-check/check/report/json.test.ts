@@ -3,7 +3,7 @@
 import { expect, test } from "vitest";
 
 import { listBounds } from "#checker/model-check/check/list-bounds.ts";
-import type { SavedFiles } from "#checker/model-check/check/report/saved-files.ts";
+import type { SavedTraceFiles } from "#checker/model-check/check/report/saved-files.ts";
 import {
   buildReport,
   summarizeResult,
@@ -37,7 +37,7 @@ const unsafe = buildResult("NoPanic", "violated", {
 const saved = {
   directory: "out",
   traces: new Map([[trace, "panic.json"]]),
-} as unknown as SavedFiles;
+} as unknown as SavedTraceFiles;
 
 test("a report has one verdict, a summary of each row, and every result", () => {
   const passing = {
