@@ -114,6 +114,11 @@ function isBadAdvice(
 ): boolean {
   const hasSlowDisks = faults.some(({ fault }) => fault.kind === "slowDisks");
   if (fix.includes("wait for the disk")) return !hasSlowDisks;
+  if (fix.includes("before you remove the leader"))
+    return !faults.some(
+      ({ fault, members, leaderBefore }) =>
+        fault.kind === "removeMember" && members.some((name) => name === leaderBefore),
+    );
   const safeWay = /one member at a time.* Before each restart, wait until every member is healthy/;
   if (!safeWay.test(steps.join(" "))) return true;
   if (/Enable PreVote|has --pre-vote too/.test(fix)) return schedule.preVote;
