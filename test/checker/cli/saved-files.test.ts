@@ -56,7 +56,7 @@ test.for([
   const { code, out } = await runQuorate("validate", join(save(context, { h: content }), "h"));
   expect(code).toBe(1);
   expect(out).toMatch(
-    new RegExp(`not linearizable: 2 operations.*completed on\\sline\\s${line}\\.`, "s"),
+    new RegExp(`not linearizable: 2 operations.*completed\\son\\sline\\s${line}\\.`, "s"),
   );
 });
 

@@ -55,7 +55,7 @@ const shortfalls: Row[] = [
   [{ kind: "changesLongerLogs", steps: ["tick", "MsgApp"] }, "a step (tick, MsgApp)"],
   [{ kind: "sampledOwnState", limit: 8 }, "more than 8 values"],
   [{ kind: "mayBeVacuous" }, "may be vacuous"],
-  [{ kind: "sampled" }, "a sample cannot show"],
+  [{ kind: "sampled" }, "a random search cannot show"],
   [{ kind: "endedEarly" }, "another property is violated"],
   [
     { kind: "unrecoveredRuns", count: 2, runs: 1000, horizonMs: 30_000 },

@@ -536,7 +536,7 @@ extendedTest("a chain whose next restart never comes is unknown", async () => {
   const chain = selectTasks(plan("counts-from-one", "etcd-3.6", { quick: true }), "leader-last");
   expect((await runPlan(chain)).culprit).toMatchObject({
     verdict: "unknown",
-    reason: expect.stringContaining("cannot always reach its end") as string,
+    reason: expect.stringContaining("cannot always finish") as string,
   });
 });
 

@@ -36,7 +36,9 @@ async function findReason({ outcome, cost = 0, recoversLater, needsLuck }: Case)
   const task = { setup: buildFixtureSetup(), scope, properties: [eventuallyRecovers] };
   const { findings } = await trapSearch.run(task, new Limits());
   const { kind } = listReasons(findings[0]!)[0]!;
-  return findings[0]!.notes?.[0]?.includes("lucky") ? `${kind}, with a note on luck` : kind;
+  return findings[0]!.notes?.[0]?.includes("a rare choice of timeouts")
+    ? `${kind}, with a note on luck`
+    : kind;
 }
 
 specify("after attempts that have failed, recovery", findReason, {

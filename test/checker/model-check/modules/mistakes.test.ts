@@ -49,7 +49,7 @@ test("a variable may shadow an argument of the step", () => {
 test.for([
   ["() => (seen.push(0), null)", /the top-level variable "seen" has changed/],
   ['() => (Math.random() < 0 ? "x" : null)', /Math.random\(\) is nondeterministic.* at \S+:2/],
-  ['((n) => () => (++n === 5 ? "x" : null))(0)', /checkState gave two answers/],
+  ['((n) => () => (++n === 5 ? "x" : null))(0)', /checkState returned two different results/],
 ] as const)("the impure property %s is a mistake of its author", async ([checkState, error]) => {
   const file = writeFile(`const seen = [];
     export const property = { name: "P", description: "", checkState: ${checkState} };`);

@@ -213,7 +213,7 @@ extendedTest(
       expect(screen).toContain(`a latency of ${options.latency} ms`);
       if (simulated!.recovery!.p99Ms!.value <= worstMs) return;
       exceeded += 1;
-      expect(screen).toContain("leave out travel time and split votes. The simulation has both");
+      expect(screen).toContain("leaves out travel time and split votes. The simulation has both");
     });
     await fc.assert(property, createSeededFastCheckOptions(context, 40));
     expect(exceeded).toBeGreaterThan(0);
